@@ -70,7 +70,7 @@ t.test('primary checker: a faulty primary does not excuse the loss of the next o
   for (const [view, nowMs] of [0, 100, 1000, 2000].entries())
     checker.onTick(
       3,
-      { primary: view, view, configBlock: 0, isStarting: nowMs === 0, hasLeftView: false },
+      { primary: view, view, configBlock: 0, isStarting: nowMs === 0, suspectsView: false },
       nowMs,
     );
   t.strictSame(problems, ['orderer 3: the correct primary 2 was replaced']);

@@ -17,10 +17,13 @@ type Observation = {
   readonly view: number;
   /** It checks its history after a start, and does not vote yet. */
   readonly isStarting: boolean;
-  readonly hasLeftView: boolean;
+  readonly suspectsView: boolean;
 };
 
-/** A view that is left this soon after the start of an orderer or an epoch may have lacked votes. */
+/**
+ * A view that is suspected this soon after the start of an orderer or an epoch may have lacked votes. A suspicion is never
+ * withdrawn, so liars can add their own at any later time.
+ */
 const startGraceMs = 300;
 
 export class PrimaryChecker {
@@ -39,7 +42,7 @@ export class PrimaryChecker {
   onTick(ordererId: number, observation: Observation, nowMs: number): void {
     const { areLiarsTheOnlyFault, isFaulty, reportViolation } = this.#options;
     if (isFaulty(ordererId)) return;
-    const { primary, configBlock, isStarting, hasLeftView } = observation;
+    const { primary, configBlock, isStarting, suspectsView } = observation;
     const previous = this.#observations[ordererId] ?? observation;
     this.#observations[ordererId] = observation;
     if (isFaulty(primary)) this.faultyPrimaryUntilMs = nowMs;
@@ -47,7 +50,7 @@ export class PrimaryChecker {
     if (isStarting || isNewEpoch) this.#startingUntilMs = nowMs;
     const isReplaced = !isNewEpoch && previous.primary !== primary;
     const view = `${previous.configBlock} ${previous.view}`;
-    if (nowMs < this.#startingUntilMs + startGraceMs && (hasLeftView || isReplaced))
+    if (nowMs < this.#startingUntilMs + startGraceMs && (suspectsView || isReplaced))
       this.#excusedViews.add(view);
     const isExcused = isFaulty(previous.primary) || this.#excusedViews.has(view);
     if (isReplaced && areLiarsTheOnlyFault && !isExcused)

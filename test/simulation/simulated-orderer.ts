@@ -395,14 +395,14 @@ export class SimulatedOrderer {
     const { config, consensus, conflict } = channel;
     const primary = config.consenters[consensus.primary];
     const { primaryChecker, eventQueue } = this.#cluster;
-    const { isAwaitingPeerHistory: isStarting, requestedView, view } = consensus;
+    const { isAwaitingPeerHistory: isStarting, suspectedView, requestedView, view } = consensus;
     if (primary !== undefined) {
       const observation = {
         primary: primary.id - 1,
         configBlock: config.block,
         view,
         isStarting,
-        hasLeftView: requestedView > view,
+        suspectsView: suspectedView >= view || requestedView > view,
       };
       primaryChecker.onTick(this.id, observation, eventQueue.now);
     }
