@@ -25,8 +25,8 @@ export type Keys = {
   readonly members: readonly Signer[];
 };
 
-/** It only ends a test that has failed, and names the channel. */
-const patienceMs = 150_000;
+/** It only ends a test that has failed, and names the channel. Orderers with 1,000 channels need minutes to open them all. */
+const patienceMs = 600_000;
 /** The most that the API takes in one request. */
 const listEnvelopesMax = 10_000;
 
