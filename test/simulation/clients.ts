@@ -47,7 +47,7 @@ export class SimulatedClients {
   readonly #creator: Uint8Array;
   readonly #submitted: SubmittedEnvelope[] = [];
   #accepted: AcceptedEnvelope[] = [];
-  /** Orderer and ID of the envelopes whose outcome is unknown there, because of pruned blocks. */
+  /** Orderer and ID of the envelopes whose outcome is unknown there, because it has pruned blocks or was removed. */
   readonly #givenUp = new Set<string>();
   #listCount = 0;
   readonly #pendingReceipts = new Set<Pick<AcceptedEnvelope, 'orderer' | 'startCount'>>();
@@ -177,7 +177,8 @@ export class SimulatedClients {
             orderer.storage.isLedgerIntact
           )
             this.#cluster.addFailure(`orderer ${orderer.id} gave up ${id}, which it can look up`);
-          if (isGivenUp) this.#givenUp.add(`${orderer.id} ${id}`);
+          if (isGivenUp || pending.rejections.get(id) === 'not-a-consenter')
+            this.#givenUp.add(`${orderer.id} ${id}`);
           // A batch has no block of its own if its envelopes were resubmitted in the next epoch.
           const own = pending.block?.number;
           // The place may be a later one, if the envelope was ordered again outside the duplicate window.
