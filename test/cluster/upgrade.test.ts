@@ -149,7 +149,8 @@ t.test('upgrade: later settings are switched on after the last orderer', async (
     await t.rejects(submitSwitch(1, setting), { message: /orderer 4 runs an earlier version/ });
   }
   await restart(4, ordererProgram);
-  t.match(await verbatim(['status'], environment), { stdout: /lacks the setting .*hardened=true/ });
+  const { stdout: status } = await verbatim(['status'], environment);
+  t.equal(/lacks the setting .*hardened=true/.test(status), gates.length > 0, status);
   for (const [setting] of gates.toReversed()) {
     t.match(await switchSetting(setting, true), {
       code: 0,
