@@ -16,7 +16,7 @@ import {
 } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { buildDashboard } from '../api/dashboard/build.mjs';
+import { buildDashboard } from '../dashboard/build.mjs';
 import {
   acquireLock,
   addons,

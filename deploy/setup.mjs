@@ -13,7 +13,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
-import { assetsFolder, buildDashboard } from '../api/dashboard/build.mjs';
+import { assetsFolder, buildDashboard } from '../dashboard/build.mjs';
 import {
   acquireLock,
   addons,
@@ -262,7 +262,7 @@ async function javascript() {
 
 async function dashboard(out) {
   const inputs = async () => {
-    const folders = ['api', 'base', 'client', 'ledger', 'proofs'];
+    const folders = ['api', 'base', 'client', 'dashboard', 'ledger', 'proofs'];
     const files = await Promise.all(folders.map((name) => listFiles(join(root, name))));
     const sources = files.flat().filter((file) => /\.(ts|mjs|css)$/.test(file));
     return [join(root, 'package-lock.json'), ...sources];

@@ -102,7 +102,7 @@ const layers: Readonly<Record<string, Rule>> = {
   package: {
     imports: ['deploy', 'coordination/', 'client/', 'api/', 'proofs', 'ledger/', 'base/', 'out/'],
   },
-  deploy: { imports: ['bench', 'cli', 'cli/commands/', 'api/dashboard/', 'node:'] },
+  deploy: { imports: ['bench', 'cli', 'cli/commands/', 'dashboard/build.mjs', 'node:'] },
 
   bench: driver,
   'bench/coordination/': driver,
@@ -138,6 +138,11 @@ const layers: Readonly<Record<string, Rule>> = {
   'cli/supervisor/': command,
   'cli/machine/': command,
   'cli/terminal/': command,
+
+  'dashboard/build.mjs': { imports: ['node:'] },
+  'dashboard/': {
+    imports: ['api/pages/', 'client/', 'api', 'proofs', ...pureLedger, 'ledger/crypto/'],
+  },
 
   fabric: { imports: forFabric },
   'fabric/participation/': { imports: forFabric },
@@ -265,10 +270,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'api/access/': { imports: ['api/', 'base/limits/', 'ledger', 'node:'] },
   'api/http/': { imports: ['api/', 'base/limits/', 'node:'] },
-  'api/dashboard/browser/': {
-    imports: ['api/dashboard/', 'client/', 'api', 'proofs', ...pureLedger, 'ledger/crypto/'],
-  },
-  'api/dashboard/': { imports: ['api', 'node:'] },
+  'api/pages/': { imports: ['api', 'node:'] },
   'client/': {
     imports: ['client/light/', 'api', 'proofs', ...pureLedger, 'ledger/crypto/', 'undici', 'node:'],
   },

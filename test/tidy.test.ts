@@ -29,8 +29,8 @@ const coordinationBase: Paths = ['coordination/state/', 'coordination/wire/'];
 const entries = [
   'api/answers.ts',
   'client/client.ts',
-  'api/dashboard/browser/boot.ts',
-  'api/dashboard/browser/main.ts',
+  'dashboard/boot.ts',
+  'dashboard/main.ts',
   'package/browser.ts',
   'package/import.mjs',
   'package/index.d.ts',
@@ -118,9 +118,7 @@ t.test('counter: the rules depend on no clock, locale or randomness', async (t) 
 t.test(
   'signals: code for Node combines them only in `base/signals.ts`, which loses no timeout',
   async (t) => {
-    const others = all.filter(
-      ({ path }) => !fits(path, ['base/signals.ts', 'api/dashboard/browser/']),
-    );
+    const others = all.filter(({ path }) => !fits(path, ['base/signals.ts', 'dashboard/']));
     t.strictSame(
       others.flatMap((source) => matchingLines(source, [/\bAbortSignal\.any\b/])),
       [],

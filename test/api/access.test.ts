@@ -13,7 +13,7 @@ import {
 import { createAddressList, findClientAddress } from '../../api/access/rate-limits.ts';
 import { RequestCounter } from '../../api/access/request-counter.ts';
 import { type Role, roles } from '../../api/access/roles.ts';
-import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
+import type { OpenApiDocument } from '../../api/pages/reference/document.ts';
 import { Client } from '../../client/client.ts';
 import { NodeConnection } from '../../client/node-connection.ts';
 import { createOperationsServer } from '../../orderer/host/operations/operations-server.ts';

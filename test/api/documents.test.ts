@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
 import { problems } from '../../api/http/errors.ts';
+import type { OpenApiDocument } from '../../api/pages/reference/document.ts';
 import { schemas } from '../../api/rest/schemas.ts';
 import { makeEvidence } from '../../ledger/verify/evidence.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';

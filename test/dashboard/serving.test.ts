@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import { brotliDecompressSync, gunzipSync, gzipSync } from 'node:zlib';
 import t from 'tap';
-import { getAssets, readAssets, selectEncoding } from '../../api/dashboard/assets.ts';
-import { writeDashboard } from '../../api/dashboard/html.ts';
-import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
-import { writeReference } from '../../api/dashboard/reference/page.ts';
 import { problems } from '../../api/http/errors.ts';
+import { getAssets, readAssets, selectEncoding } from '../../api/pages/assets.ts';
+import { writeDashboard } from '../../api/pages/html.ts';
+import type { OpenApiDocument } from '../../api/pages/reference/document.ts';
+import { writeReference } from '../../api/pages/reference/page.ts';
 import { schemas } from '../../api/rest/schemas.ts';
 import { startGuardedApi } from '../api/guarded-api.ts';
 import { createTestApi } from '../support/test-api.ts';

@@ -1,5 +1,5 @@
 /** Compares the responses of a running orderer with its OpenAPI document. */
-import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
+import type { OpenApiDocument } from '../../api/pages/reference/document.ts';
 import { isValid } from './json-schema.ts';
 
 /** Requests that reach the optional members, the other forms, and the extensions of problems. */

@@ -27,6 +27,7 @@ export const productFolders = [
   'client',
   'coordination',
   'counter',
+  'dashboard',
   'deploy',
   'fabric',
   'ledger',

@@ -2,12 +2,13 @@
  * Routes that lead into the interface: at `/` the links for programs and the dashboard for browsers,
  * and a page for each problem code.
  */
-import { writeDashboard } from '../../dashboard/html.ts';
-import { writeProblem } from '../../dashboard/reference/page.ts';
+
 import { problem, problems } from '../../http/errors.ts';
 import { htmlType, jsonType, textType } from '../../http/media-types.ts';
 import { httpResponse, jsonResponse, noCache } from '../../http/responses.ts';
 import { text } from '../../json-schema.ts';
+import { writeDashboard } from '../../pages/html.ts';
+import { writeProblem } from '../../pages/reference/page.ts';
 import { checkJoined } from '../channel-urls.ts';
 import type { App } from '../context.ts';
 import { responses } from '../schemas/operations.ts';

@@ -2,10 +2,6 @@
 import { createHash } from 'node:crypto';
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
 import type { FastifyRequest } from 'fastify';
-import { type Assets, type Encoded, getAssets, selectEncoding } from '../../dashboard/assets.ts';
-import { securityHeaders } from '../../dashboard/html.ts';
-import type { OpenApiDocument } from '../../dashboard/reference/document.ts';
-import { writeReference } from '../../dashboard/reference/page.ts';
 import { problem, problems } from '../../http/errors.ts';
 import { htmlType, jsonType } from '../../http/media-types.ts';
 import {
@@ -17,6 +13,10 @@ import {
   type ResponseHeaders,
 } from '../../http/responses.ts';
 import { text } from '../../json-schema.ts';
+import { type Assets, type Encoded, getAssets, selectEncoding } from '../../pages/assets.ts';
+import { securityHeaders } from '../../pages/html.ts';
+import type { OpenApiDocument } from '../../pages/reference/document.ts';
+import { writeReference } from '../../pages/reference/page.ts';
 import type { App } from '../context.ts';
 import { responses } from '../schemas/operations.ts';
 import { named } from '../schemas/parameters.ts';

@@ -1,0 +1,66 @@
+/** Reads the scripts and styles that `dashboard/build.mjs` has made, and selects an encoding for a client. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export type Encoding = 'br' | 'gzip' | 'identity';
+
+/** The same content in each encoding. */
+export type Encoded = { readonly type: string } & Readonly<Record<Encoding, Uint8Array>>;
+
+export type Assets = {
+  /** By file name, which contains a hash of the content. */
+  readonly files: ReadonlyMap<string, Encoded>;
+  /** Names of the first script, of the chunks that it imports at once, and of the style sheet. */
+  readonly script: string;
+  readonly chunks: readonly string[];
+  readonly style: string;
+  /** The text of `dashboard/boot.ts`, which is part of each page. */
+  readonly bootScript: string;
+};
+
+let builtAssets: Assets | undefined;
+
+/** Undefined if the dashboard is not built. The files are read at the first request, and kept. */
+export function getAssets(): Assets | undefined {
+  builtAssets ??= readAssets(join(import.meta.dirname, 'assets'));
+  return builtAssets;
+}
+
+export function readAssets(folder: string): Assets | undefined {
+  const read = (name: string) => readFileSync(join(folder, name));
+  const readEncoded = (name: string): Encoded => ({
+    type: `text/${name.endsWith('.css') ? 'css' : 'javascript'}; charset=utf-8`,
+    identity: read(name),
+    br: read(`${name}.br`),
+    gzip: read(`${name}.gz`),
+  });
+  try {
+    const { files, bootScript } = JSON.parse(read('manifest.json').toString()) as {
+      readonly files: readonly string[];
+      readonly bootScript: string;
+    };
+    const named = (start: string) => files.filter((name) => name.startsWith(start));
+    return {
+      files: new Map(files.map((name) => [name, readEncoded(name)])),
+      script: named('main-').join(),
+      chunks: named('chunk-'),
+      style: named('style-').join(),
+      bootScript,
+    };
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+/** The smallest encoding that `Accept-Encoding` allows (RFC 9110 §12.5.3). */
+export function selectEncoding(acceptEncoding = ''): Encoding {
+  const qualities = new Map(
+    acceptEncoding.split(',').map((item) => {
+      const [name = '', quality = 'q=1'] = item.toLowerCase().split(';');
+      return [name.trim(), Number(quality.trim().slice(2))];
+    }),
+  );
+  const isAllowed = (name: string) => (qualities.get(name) ?? qualities.get('*') ?? 0) > 0;
+  return (['br', 'gzip'] as const).find(isAllowed) ?? 'identity';
+}

@@ -1,0 +1,74 @@
+/** What the orderer reports of its own machine: disk space, its certificate, and rejected files. */
+import type { ClusterJson, WarningJson } from '../../api/json-types.ts';
+import { card, facts, type Tone } from '../../api/pages/layout.ts';
+import { type Child, h } from '../../api/pages/markup.ts';
+import { formatSize, plural } from '../format.ts';
+
+/** The limits of the alerts in `deploy/monitoring/alerts.yaml`. */
+const freeBytesMin = 1e9;
+const certificateDaysMin = 14;
+
+const daysUntil = (time: string): number => (Date.parse(time) - Date.now()) / 86_400_000;
+
+function describeExpiry(time: string): string {
+  const days = daysUntil(time);
+  const date = `${time}`.slice(0, 10);
+  if (days < 0) return `expired on ${date}`;
+  return `expires on ${date}, ${days < 1 ? 'within a day' : `in ${plural(Math.floor(days), 'day')}`}`;
+}
+
+export function drawHost({ self, disk, certificateExpires }: ClusterJson): Child {
+  return card(
+    `Machine of orderer ${self}`,
+    undefined,
+    facts(
+      [
+        'Disk',
+        disk === undefined
+          ? 'unknown'
+          : [
+              `${formatSize(disk.freeBytes)} free`,
+              h('span.note', ` of ${formatSize(disk.totalBytes)}`),
+            ],
+      ],
+      certificateExpires !== undefined && ['Certificate', describeExpiry(certificateExpires)],
+    ),
+  );
+}
+
+export type Warning = { readonly tone: Tone; readonly title: string; readonly text: string };
+
+const warningTitles: Readonly<Record<WarningJson['code'], string>> = {
+  'file-rejected': 'A file was rejected',
+  'certificate-invalid': 'The certificate is not valid',
+  'certificate-expiry': 'The certificate expires soon',
+  'setting-ignored': 'A setting has no effect',
+  'disk-limit': 'The limit of the disk does not hold',
+  'memory-limit': 'The memory may not suffice',
+};
+
+export function findWarnings({ disk, certificateExpires, warnings }: ClusterJson): Warning[] {
+  // A faulty orderer may respond with any JSON.
+  const reported = Array.isArray(warnings) ? (warnings as readonly WarningJson[]) : [];
+  const found = reported.map(
+    (warning): Warning => ({
+      tone: 'warning',
+      title: `${warningTitles[warning?.code] ?? 'Warning'}: ${warning?.subject}.`,
+      text: `${warning?.detail}`,
+    }),
+  );
+  if (disk && Number(disk.freeBytes) < freeBytesMin) {
+    const text = 'The orderer cannot store blocks on a full disk. Enlarge it, or allow pruning.';
+    found.push({ tone: 'bad', title: 'The disk has less than 1 GB free.', text });
+  }
+  // An orderer of version 0.4 reports only the date.
+  const isAnnounced = reported.some((warning) => warning?.code === 'certificate-expiry');
+  if (!isAnnounced && certificateExpires && daysUntil(certificateExpires) < certificateDaysMin) {
+    found.push({
+      tone: daysUntil(certificateExpires) < 1 ? 'bad' : 'warning',
+      title: `The TLS certificate ${describeExpiry(certificateExpires)}.`,
+      text: 'Replace its files with renewed ones.',
+    });
+  }
+  return found;
+}

@@ -1,0 +1,127 @@
+/** Everything around a page: search, the state of the connection, notices, and the curl lines. */
+import { card, command, frame, icon, searchInput, type Tone } from '../api/pages/layout.ts';
+import { type Child, element, h, makeVisible } from '../api/pages/markup.ts';
+import { getToken, hasCode } from './api.ts';
+import { onSubmitted } from './dom.ts';
+import type { Monitor, Status } from './monitor.ts';
+import { drawNotices } from './notices.ts';
+import type { Ordering } from './ordering.ts';
+import { drawError, noChannelCodes, type Page, signInCodes } from './page.ts';
+import { drawChannels } from './pages/channels.ts';
+import { searchUrl } from './pages/search.ts';
+import { drawSignIn } from './parts/sign-in.ts';
+
+export type Shell = {
+  readonly page: Page;
+  readonly path: string;
+  readonly monitor: Monitor;
+  /** Why the last poll failed. */
+  readonly failure: unknown;
+  readonly isPaused: boolean;
+  readonly onPause: () => void;
+  readonly onToken: (token: string | undefined) => void;
+};
+
+type Content = { readonly title: string; readonly aside?: Child; readonly content: Child };
+
+export function drawShell(shell: Shell): { readonly title: string; readonly body: Child } {
+  const { page, path, monitor } = shell;
+  const { title, aside, content } = drawContent(shell);
+  const { chain, cluster } = monitor.status ?? {};
+  const source = chain && cluster && `Channel ${chain.channel}, as orderer ${cluster.self} sees it`;
+  const body = frame(
+    { root: '', section: page.section, tools: drawTools(shell), footer: source },
+    element('div.notices', { role: 'status' }, drawNotices(page, monitor, shell.failure)),
+    h('div.page-head', element('h1', { tabindex: -1 }, title), aside),
+    element('div.page', { key: path }, content),
+  );
+  return { title: makeVisible(`${title} · Verbatim`), body };
+}
+
+function drawContent({ page, monitor, failure, isPaused, onToken }: Shell): Content {
+  if (hasCode(failure, ...signInCodes)) {
+    return { title: 'Sign in', content: drawSignIn(failure, onToken) };
+  }
+  if (hasCode(failure, ...noChannelCodes) && monitor.channels !== undefined) {
+    return { title: 'Channels', content: drawChannels(monitor.channels) };
+  }
+  try {
+    const title = page.getTitle();
+    if (monitor.status === undefined) {
+      const waiting = failure === undefined && h('p.placeholder', 'Loading …');
+      return { title, content: waiting };
+    }
+    const isOutdated = isPaused || failure !== undefined;
+    const status: Status = isOutdated
+      ? { ...monitor.status, ordering: { kind: 'unknown' } }
+      : monitor.status;
+    const commands = page.getCommands();
+    const content = [
+      h('div.stack', page.draw(status)),
+      commands.length > 0 && card('The same data with curl', undefined, commands.map(command)),
+    ];
+    return { title, aside: page.drawAside?.(status), content };
+  } catch (error) {
+    // A faulty orderer may respond with any JSON.
+    return { title: 'Unexpected response', content: h('div.card', drawError(error)) };
+  }
+}
+
+function drawTools(shell: Shell): Child {
+  const { monitor, failure, isPaused, onPause, onToken } = shell;
+  const channel = monitor.status?.chain?.channel;
+  const onsubmit = onSubmitted((text, field) => {
+    if (text.trim() === '') return;
+    field.value = '';
+    location.hash = searchUrl(text);
+  });
+  const [tone, state] = describeState(shell);
+  const label = `${state}: ${isPaused ? 'resume' : 'pause'} the updates`;
+  return [
+    element(
+      'form.search',
+      { role: 'search', onsubmit },
+      icon('M7 2.5a4.5 4.5 0 1 0 0 9 4.5 4.5 0 0 0 0-9M10.5 10.5L14 14'),
+      element('input', {
+        id: 'search',
+        placeholder: 'Number, time, hash or id',
+        'aria-label': 'Search for a block by number, time or hash, a transaction id, or a creator',
+        ...searchInput,
+      }),
+      element('kbd', { 'aria-hidden': 'true' }, '/'),
+    ),
+    channel !== undefined &&
+      element(
+        'a.channel',
+        { href: '#/channels', 'aria-label': `Channel ${channel}: choose another one` },
+        h('span', `${channel}`),
+        icon('M4 6.5l4 4 4-4'),
+      ),
+    !hasCode(failure, ...signInCodes) &&
+      element(
+        'button.live',
+        { type: 'button', title: label, 'aria-label': label, onclick: onPause },
+        h(`span.dot.${tone}`),
+        h('span.wide', state),
+        icon(isPaused ? 'M5 3.5v9L12 8z' : 'M6 4v8M10 4v8'),
+      ),
+    getToken() !== undefined &&
+      element('button.sign-out', { type: 'button', onclick: () => onToken(undefined) }, 'Sign out'),
+  ];
+}
+
+/** Green only while the page is up to date, and transactions are being ordered. */
+function describeState({ monitor, failure, isPaused }: Shell): readonly [Tone, string] {
+  if (isPaused) return ['plain', 'Paused'];
+  if (hasCode(failure, ...noChannelCodes)) return ['plain', 'No channel'];
+  if (failure !== undefined) return ['bad', 'Offline'];
+  return monitor.status ? orderingStates[monitor.status.ordering.kind] : ['plain', 'Connecting'];
+}
+
+const orderingStates: Readonly<Record<Ordering['kind'], readonly [Tone, string]>> = {
+  working: ['good', 'Live'],
+  changing: ['warning', 'View change'],
+  'not-ready': ['warning', 'Not ready'],
+  stopped: ['bad', 'Stopped'],
+  unknown: ['plain', 'Following'],
+};
