@@ -17,4 +17,4 @@ export type {
   ProblemJson as ProblemAnswer,
   SignatureJson as SignatureAnswer,
   TransactionJson as TransactionAnswer,
-} from './json-types.ts';
+} from './formats/json-types.ts';

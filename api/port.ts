@@ -22,7 +22,7 @@ import type {
   TransactionStage,
   VotedBlocksJson,
   WarningJson,
-} from './json-types.ts';
+} from './formats/json-types.ts';
 
 /** A block by its header hash and its agreed time. */
 export type BlockSummary = {

@@ -4,8 +4,8 @@
  * removed and added again does the same.
  */
 
-import type { HeaderJson } from '../api/json-types.ts';
-import { type KnownBlock, parsePosition } from '../api/positions.ts';
+import type { HeaderJson } from '../api/formats/json-types.ts';
+import { type KnownBlock, parsePosition } from '../api/formats/positions.ts';
 import { anySignal } from '../base/signals.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { type Fetch, fetchSmallJson, ProblemError, ResponseError } from './request.ts';

@@ -2,8 +2,8 @@
  * Follows the chain over `/blocks/stream` or `/headers/stream`. When a stream ends, stalls or fails, it continues with
  * the next block at another orderer, or at the same one after a pause.
  */
-import type { HeaderJson } from '../api/json-types.ts';
-import type { KnownBlock } from '../api/positions.ts';
+import type { HeaderJson } from '../api/formats/json-types.ts';
+import type { KnownBlock } from '../api/formats/positions.ts';
 import { LastBlock } from './abandoned-blocks.ts';
 import { type BlockName, encodeBlockName, isBlockNumber } from './arguments.ts';
 import { readEvents } from './event-reader.ts';

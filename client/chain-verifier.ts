@@ -4,9 +4,14 @@
  * the JSON with what was verified.
  */
 
-import { readContent } from '../api/envelope-content.ts';
-import type { BlockJson, CreatorJson, HeaderEventJson, HeaderJson } from '../api/json-types.ts';
-import { formatPosition } from '../api/positions.ts';
+import { readContent } from '../api/formats/envelope-content.ts';
+import type {
+  BlockJson,
+  CreatorJson,
+  HeaderEventJson,
+  HeaderJson,
+} from '../api/formats/json-types.ts';
+import { formatPosition } from '../api/formats/positions.ts';
 import { fromBase64, fromHex, toHex } from '../base/text.ts';
 import { type Block, encodeBlock, parseBlock } from '../ledger/block.ts';
 import {

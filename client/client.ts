@@ -14,7 +14,7 @@ import type {
   ListedTransactionJson,
   TransactionJson,
   TransactionStage,
-} from '../api/json-types.ts';
+} from '../api/formats/json-types.ts';
 import { encodeAnchor } from '../ledger/verify/anchor.ts';
 import type { Evidence } from '../ledger/verify/evidence.ts';
 import type { Receipt } from '../ledger/verify/receipt.ts';

@@ -1,7 +1,7 @@
 /** Creates and decodes signed transactions, for applications and the command line. */
-import { readContent } from '../api/envelope-content.ts';
-import { defaultMspId, normalisePem, writerNonceOf } from '../api/idempotency-keys.ts';
-import type { CreatorJson } from '../api/json-types.ts';
+import { readContent } from '../api/formats/envelope-content.ts';
+import { defaultMspId, normalisePem, writerNonceOf } from '../api/formats/idempotency-keys.ts';
+import type { CreatorJson } from '../api/formats/json-types.ts';
 import { toHex } from '../base/text.ts';
 import { describeCreator } from '../ledger/creator.ts';
 import type { Signer } from '../ledger/crypto-interface.ts';

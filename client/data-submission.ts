@@ -1,6 +1,6 @@
 /** Submits data that an orderer signs. Two orderers would make two transactions of it. */
-import { headerKeyPattern, headerKeyRule } from '../api/idempotency-keys.ts';
-import type { TransactionJson } from '../api/json-types.ts';
+import { headerKeyPattern, headerKeyRule } from '../api/formats/idempotency-keys.ts';
+import type { TransactionJson } from '../api/formats/json-types.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import {
   type FetchOptions,

@@ -3,7 +3,7 @@
  * orderers, so some can reject it while another one has admitted it. Its outcome is unknown then.
  */
 
-import type { ItemJson, ProblemJson, TransactionJson } from '../api/json-types.ts';
+import type { ItemJson, ProblemJson, TransactionJson } from '../api/formats/json-types.ts';
 import { toHex } from '../base/text.ts';
 import { computeEnvelopeId, encodeList } from '../ledger/envelope.ts';
 import { portableSha256 } from '../ledger/portable-hashes.ts';

@@ -1,5 +1,5 @@
 /** Connects the light client to the REST interface of orderers, and to the clock of Node or of a browser. */
-import type { ChainJson, ClaimJson, HeaderJson } from '../api/json-types.ts';
+import type { ChainJson, ClaimJson, HeaderJson } from '../api/formats/json-types.ts';
 import { toHex } from '../base/text.ts';
 import { splitList } from '../ledger/envelope.ts';
 import { isBlockNumber } from './arguments.ts';

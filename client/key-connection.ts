@@ -1,11 +1,15 @@
 /**
- * Opens key connections (`api/key-certificate.ts`), for orderers, commands and gateways. The proof of a key holds for one
+ * Opens key connections (`api/formats/key-certificate.ts`), for orderers, commands and gateways. The proof of a key holds for one
  * connection, so unlike a token, the orderer that gets it cannot use it at another one.
  */
 import { createHmac, createPrivateKey, randomUUID, X509Certificate } from 'node:crypto';
 import { isIP, Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
-import { encodeKeyCertificate, type KeyIdentity, keyProtocols } from '../api/key-certificate.ts';
+import {
+  encodeKeyCertificate,
+  type KeyIdentity,
+  keyProtocols,
+} from '../api/formats/key-certificate.ts';
 import type { AddressGuard } from '../base/address-guard.ts';
 import { attempt } from '../base/attempt.ts';
 import { signerFromPem } from '../ledger/crypto/node.ts';

@@ -1,5 +1,5 @@
 /** Detects an orderer that lags behind, is partitioned or drips its blocks, by the heights of the others. */
-import type { ChainJson } from '../api/json-types.ts';
+import type { ChainJson } from '../api/formats/json-types.ts';
 import { sleep } from '../base/waits.ts';
 import { isBlockNumber } from './arguments.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';

@@ -1,5 +1,5 @@
 /** Submits data, waits for its certificate, and returns the transaction with its proof. */
-import type { TransactionJson } from '../api/json-types.ts';
+import type { TransactionJson } from '../api/formats/json-types.ts';
 import { toHex } from '../base/text.ts';
 import { headerViews, parseEnvelope } from '../ledger/envelope.ts';
 import { equalBytes } from '../ledger/protobuf.ts';

@@ -8,8 +8,8 @@ import {
   normalisePem,
   ordererNonceOf,
   writerNonceOf,
-} from '../api/idempotency-keys.ts';
-import type { TransactionJson } from '../api/json-types.ts';
+} from '../api/formats/idempotency-keys.ts';
+import type { TransactionJson } from '../api/formats/json-types.ts';
 import { anySignal } from '../base/signals.ts';
 import { fromBase64, toHex } from '../base/text.ts';
 import {

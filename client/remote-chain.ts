@@ -3,7 +3,7 @@
  * size of every response is bounded; the caller verifies the blocks.
  */
 import { setMaxListeners } from 'node:events';
-import type { ChainJson, HeaderJson } from '../api/json-types.ts';
+import type { ChainJson, HeaderJson } from '../api/formats/json-types.ts';
 import { withTimeout } from '../base/signals.ts';
 import { fromHex } from '../base/text.ts';
 import type { BlockHeader } from '../ledger/types.ts';

@@ -1,6 +1,6 @@
 /** Sends one request to one orderer and classifies its failures. */
 
-import type { ProblemJson } from '../api/json-types.ts';
+import type { ProblemJson } from '../api/formats/json-types.ts';
 import { concat, fromUtf8 } from '../ledger/protobuf.ts';
 import type { Reason } from '../ledger/verify/rejection.ts';
 import { parseExactJson } from './exact-json.ts';

@@ -1,5 +1,5 @@
 /** Sends the requests of one client, and holds what its calls and streams share. */
-import type { HeaderJson } from '../api/json-types.ts';
+import type { HeaderJson } from '../api/formats/json-types.ts';
 import { channelBases, requireUrls } from './arguments.ts';
 import { askMedian, type Bias } from './ask-all.ts';
 import type { StreamOptions } from './block-stream.ts';

@@ -1,14 +1,14 @@
 /** The streams of a client: blocks, headers and transactions, which it verifies if it has `trust`. */
-import { matchesFilter } from '../api/envelope-content.ts';
-import { dropUnknown } from '../api/json-schema.ts';
+import { matchesFilter } from '../api/formats/envelope-content.ts';
+import { dropUnknown } from '../api/formats/json-schema.ts';
 import type {
   BlockJson,
   FullTransactionJson,
   HeaderEventJson,
   HeaderJson,
-} from '../api/json-types.ts';
-import * as schemas from '../api/json-types.ts';
-import { type KnownBlock, parsePosition } from '../api/positions.ts';
+} from '../api/formats/json-types.ts';
+import * as schemas from '../api/formats/json-types.ts';
+import { type KnownBlock, parsePosition } from '../api/formats/positions.ts';
 import { anySignal } from '../base/signals.ts';
 import { defaultStallMs, followChain, type StreamOptions } from './block-stream.ts';
 import type {

@@ -1,5 +1,5 @@
 /** The requests and responses with which a client reads `/transactions` page by page. */
-import type { ListedTransactionJson } from '../api/json-types.ts';
+import type { ListedTransactionJson } from '../api/formats/json-types.ts';
 import { type BlockName, encodeBlockName, isBlockNumber } from './arguments.ts';
 import { parseJson, type ResponseContent, ResponseError } from './request.ts';
 

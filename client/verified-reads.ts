@@ -1,13 +1,13 @@
 /** Checks what an orderer says about a transaction or a header against a verified block. All throw a ResponseError. */
-import { readContent } from '../api/envelope-content.ts';
-import { checkJsonText } from '../api/json-text.ts';
+import { readContent } from '../api/formats/envelope-content.ts';
+import { checkJsonText } from '../api/formats/json-text.ts';
 import type {
   ContentJson,
   HeaderJson,
   ItemJson,
   ListedTransactionJson,
   PlaceJson,
-} from '../api/json-types.ts';
+} from '../api/formats/json-types.ts';
 import { attempt } from '../base/attempt.ts';
 import { toBase64, toHex } from '../base/text.ts';
 import { encodeBlock } from '../ledger/block.ts';

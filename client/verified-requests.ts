@@ -1,13 +1,13 @@
 /** The reads of a client with `trust`. A response that is false, or not the requested one, counts as none. */
-import { matchesFilter } from '../api/envelope-content.ts';
-import { dropUnknown } from '../api/json-schema.ts';
+import { matchesFilter } from '../api/formats/envelope-content.ts';
+import { dropUnknown } from '../api/formats/json-schema.ts';
 import type {
   BlockJson,
   HeaderJson,
   ListedTransactionJson,
   TransactionJson,
-} from '../api/json-types.ts';
-import * as schemas from '../api/json-types.ts';
+} from '../api/formats/json-types.ts';
+import * as schemas from '../api/formats/json-types.ts';
 import { anySignal } from '../base/signals.ts';
 import { parseRawDataBlock } from '../ledger/block.ts';
 import { equalBytes } from '../ledger/protobuf.ts';

@@ -1,5 +1,5 @@
 /** Requests to the orderer that served the page, with the user's token. */
-import type { ProblemJson } from '../api/json-types.ts';
+import type { ProblemJson } from '../api/formats/json-types.ts';
 import { readStored, writeStored } from './storage.ts';
 
 /** With a final slash. Each channel has its own. */

@@ -8,7 +8,7 @@ import type {
   ChannelsJson,
   ClusterJson,
   HealthJson,
-} from '../api/json-types.ts';
+} from '../api/formats/json-types.ts';
 import type { Tone } from '../api/pages/layout.ts';
 import { getJson } from './api.ts';
 import { assessOrdering, isChangingView, type Ordering } from './ordering.ts';

@@ -1,5 +1,5 @@
 /** Decides whether transactions are being ordered, and names cause and remedy if they are not. */
-import type { ClusterJson, HealthJson, MemberJson } from '../api/json-types.ts';
+import type { ClusterJson, HealthJson, MemberJson } from '../api/formats/json-types.ts';
 import { isFabric, networkCommand } from './api.ts';
 
 export type Ordering =

@@ -16,7 +16,7 @@ export type {
   ListedTransactionJson,
   ProblemJson,
   TransactionJson,
-} from '../api/json-types.ts';
+} from '../api/formats/json-types.ts';
 export { AbandonedBlockError } from '../client/abandoned-blocks.ts';
 export type { BlockName } from '../client/arguments.ts';
 export type { AsyncSigner } from '../client/async-signer.ts';

@@ -22,6 +22,9 @@ const pureLedger = [
   'ledger/verify/',
 ];
 
+/** The API's interface to an orderer, and its formats. */
+const apiTypes = ['api', 'api/formats/'];
+
 /** The counter's rules and formats, without its process and its client. */
 const pureCounter = ['counter', 'fields', 'interface', 'report'].map(
   (name) => `counter/${name}.ts`,
@@ -141,7 +144,7 @@ const layers: Readonly<Record<string, Rule>> = {
 
   'dashboard/build.mjs': { imports: ['node:'] },
   'dashboard/': {
-    imports: ['api/pages/', 'client/', 'api', 'proofs', ...pureLedger, 'ledger/crypto/'],
+    imports: ['api/pages/', 'client/', ...apiTypes, 'proofs', ...pureLedger, 'ledger/crypto/'],
   },
 
   fabric: { imports: forFabric },
@@ -168,14 +171,14 @@ const layers: Readonly<Record<string, Rule>> = {
       'orderer/restart/steps.ts',
       'orderer/runtime/',
       'orderer/signing/',
-      'api',
+      ...apiTypes,
       'base/metrics/',
     ],
     types: ['orderer/', 'proofs', 'ledger/'],
   },
   'orderer/scrub/': {
     imports: ['orderer/', 'proofs/', 'ledger/', 'base/', 'node:'],
-    types: ['api'],
+    types: [...apiTypes],
   },
   'orderer/reconfiguration/': {
     imports: ['orderer/', ...pureCounter, 'client/light/', 'proofs/', 'ledger/', 'node:assert'],
@@ -195,10 +198,10 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'orderer/restart/': {
     imports: [...formats, 'orderer/blocks/', 'orderer/signing/'],
-    types: [...services, 'orderer/channel/', 'api'],
+    types: [...services, 'orderer/channel/', ...apiTypes],
   },
   'orderer/channel/': { imports: ['orderer/', ...formats], types: services },
-  'orderer/admission/': { ...stage, imports: [...stage.imports, 'api'] },
+  'orderer/admission/': { ...stage, imports: [...stage.imports, ...apiTypes] },
   'orderer/replica/': stage,
   'orderer/blocks/': stage,
   'orderer/deliver/': stage,
@@ -221,7 +224,10 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: [...formats, 'orderer/consensus/'],
     types: [...services, 'client/light/'],
   },
-  'orderer/observability/': { imports: [...formats, 'base/metrics/', 'node:'], types: ['api'] },
+  'orderer/observability/': {
+    imports: [...formats, 'base/metrics/', 'node:'],
+    types: [...apiTypes],
+  },
   'orderer/consensus/pbft/': protocol,
   'orderer/consensus/two-phase/': protocol,
   'orderer/consensus/shared/': protocol,
@@ -270,12 +276,21 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'api/access/': { imports: ['api/', 'base/limits/', 'ledger', 'node:'] },
   'api/http/': { imports: ['api/', 'base/limits/', 'node:'] },
-  'api/pages/': { imports: ['api', 'node:'] },
+  'api/pages/': { imports: [...apiTypes, 'node:'] },
   'client/': {
-    imports: ['client/light/', 'api', 'proofs', ...pureLedger, 'ledger/crypto/', 'undici', 'node:'],
+    imports: [
+      'client/light/',
+      'api/formats/',
+      'proofs',
+      ...pureLedger,
+      'ledger/crypto/',
+      'undici',
+      'node:',
+    ],
   },
   'client/light/': { imports: pureLedger, types: ['ledger/store/'] },
-  api: { imports: pureLedger, types: ['proofs', 'ledger/store/'] },
+  api: { imports: ['api/formats/'], types: ['proofs', ...pureLedger, 'ledger/store/'] },
+  'api/formats/': { imports: pureLedger },
 
   'proofs/log/': { imports: ['proofs', 'ledger/', 'base/io/', 'native', 'node:zlib'] },
   // Formats and verifiers, which also run in a browser.

@@ -2,7 +2,7 @@
  * All problems that the REST interface returns, in one table. Responses, `/problems/{code}` and
  * the OpenAPI document use it. A published code keeps its meaning.
  */
-import type { RejectionCode } from '../json-types.ts';
+import type { RejectionCode } from '../formats/json-types.ts';
 
 type ProblemType = {
   readonly status: number;

@@ -1,12 +1,12 @@
 /**
- * Accepts key connections (`api/key-certificate.ts`) at the port of the API, whether that has TLS or not. Any key
+ * Accepts key connections (`api/formats/key-certificate.ts`) at the port of the API, whether that has TLS or not. Any key
  * completes the handshake. `api/access/` decides what it may do.
  */
 import { constants, X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { attempt } from '../../base/attempt.ts';
-import { type KeyIdentity, keyProtocols, readAttachment } from '../key-certificate.ts';
+import { type KeyIdentity, keyProtocols, readAttachment } from '../formats/key-certificate.ts';
 import {
   createTlsAcceptor,
   handshakeRecord,

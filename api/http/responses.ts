@@ -1,6 +1,6 @@
 /** What a handler returns: a response, a long response in parts, a stream, or a problem. */
 import type { IncomingHttpHeaders } from 'node:http';
-import { parsePosition } from '../positions.ts';
+import { parsePosition } from '../formats/positions.ts';
 import { type Problem, problems } from './errors.ts';
 import { eventStreamHeaders, formatEvent, retryText } from './event-stream.ts';
 import { eventsType, jsonType, problemType } from './media-types.ts';

@@ -8,8 +8,8 @@ import type { BlockRecord } from '../../ledger/block-record.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import type { BlockNumber, Place } from '../../ledger/types.ts';
+import type { PlaceJson } from '../formats/json-types.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
-import type { PlaceJson } from '../json-types.ts';
 import type { ChannelPort, Unreadable } from '../port.ts';
 import {
   type BlockHead,

@@ -10,7 +10,7 @@ import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { empty, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockNumber, Place } from '../../ledger/types.ts';
-import type { BlockJson, CertificateJson, HeaderJson, PlaceJson } from '../json-types.ts';
+import type { BlockJson, CertificateJson, HeaderJson, PlaceJson } from '../formats/json-types.ts';
 import type { BlockSummary } from '../port.ts';
 import { base64, formatTime, hex } from './text.ts';
 

@@ -7,12 +7,17 @@
 import type { FastifyRequest } from 'fastify';
 import { pollUntil } from '../../base/waits.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
+import {
+  type Cursor,
+  formatPosition,
+  type KnownBlock,
+  parsePosition,
+} from '../formats/positions.ts';
 import { isProblem, type Problem, schemaProblem } from '../http/errors.ts';
 import { formatEvent, formatId, retryText } from '../http/event-stream.ts';
 import type { Limits } from '../http/limits.ts';
 import { type HandlerResult, noContent } from '../http/responses.ts';
 import type { CancelSignal, ChannelPort } from '../port.ts';
-import { type Cursor, formatPosition, type KnownBlock, parsePosition } from '../positions.ts';
 import type { BlockCache } from './block-cache.ts';
 import { isTime, resolveStart } from './block-names.ts';
 import type { ChannelContext } from './channel-contexts.ts';

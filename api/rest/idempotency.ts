@@ -11,8 +11,8 @@ import { equalBytes, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { unknownIndex } from '../../ledger/types.ts';
 import type { Client } from '../access/roles.ts';
+import { headerKeyPattern, headerKeyRule, ordererNonceOf } from '../formats/idempotency-keys.ts';
 import { isProblem, type Problem, problem, schemaProblem, unknownOutcome } from '../http/errors.ts';
-import { headerKeyPattern, headerKeyRule, ordererNonceOf } from '../idempotency-keys.ts';
 import type {
   CancelSignal,
   ItemResult,

@@ -3,7 +3,7 @@
  * that would round numbers, and change the hash that a client may have of them.
  */
 import { isUtf8 } from 'node:buffer';
-import { checkJsonText, type JsonData } from '../json-text.ts';
+import { checkJsonText, type JsonData } from '../formats/json-text.ts';
 import { toBuffer } from './text.ts';
 
 /** Submissions and `decode=json` share this check, so all data that was accepted as JSON can be read as JSON. */

@@ -1,6 +1,5 @@
 /** Finds the transaction of an idempotency key, whether an orderer or a writer has signed it. */
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import { type Problem, schemaProblem } from '../http/errors.ts';
 import {
   creatorsOf,
   defaultMspId,
@@ -9,8 +8,9 @@ import {
   normalisePem,
   ordererNonceOf,
   writerNonceOf,
-} from '../idempotency-keys.ts';
-import { text, type ValuesOf } from '../json-schema.ts';
+} from '../formats/idempotency-keys.ts';
+import { text, type ValuesOf } from '../formats/json-schema.ts';
+import { type Problem, schemaProblem } from '../http/errors.ts';
 import type { ChannelPort } from '../port.ts';
 import { integerParameter, parameter } from './schemas/parameters.ts';
 import { hex } from './text.ts';

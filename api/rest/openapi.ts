@@ -1,7 +1,7 @@
 /** Lets `@fastify/swagger` make the OpenAPI 3.1 document from the schemas of the routes. */
 import type { SwaggerTransform } from '@fastify/swagger';
 import { fastify, type RouteOptions } from 'fastify';
-import type { Schema } from '../json-schema.ts';
+import type { Schema } from '../formats/json-schema.ts';
 import type { App } from './context.ts';
 import { responseHeaders } from './schemas/operations.ts';
 import { channelParams, named } from './schemas/parameters.ts';

@@ -1,8 +1,8 @@
 /** Compares the hash in a follower's position with the chain of this orderer. */
 import type { BlockNumber } from '../../ledger/types.ts';
+import type { KnownBlock } from '../formats/positions.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import type { CancelSignal } from '../port.ts';
-import type { KnownBlock } from '../positions.ts';
 import { confirmNewestBlocks } from '../waits.ts';
 import type { BlockCache } from './block-cache.ts';
 import type { ChannelContext } from './channel-contexts.ts';

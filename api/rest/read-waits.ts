@@ -2,9 +2,9 @@
 
 import type { FastifyRequest } from 'fastify';
 import { pollUntil } from '../../base/waits.ts';
+import type { ValueOf } from '../formats/json-schema.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import type { HandlerResult } from '../http/responses.ts';
-import type { ValueOf } from '../json-schema.ts';
 import type { CancelSignal, ChannelPort } from '../port.ts';
 import { confirmNewestBlocks, denialWaitMs, doubtAbsence } from '../waits.ts';
 import type { ChannelContext } from './channel-contexts.ts';

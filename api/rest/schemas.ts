@@ -10,8 +10,8 @@ import {
   uint,
   uint64,
   type ValueOf,
-} from '../json-schema.ts';
-import * as json from '../json-types.ts';
+} from '../formats/json-schema.ts';
+import * as json from '../formats/json-types.ts';
 import { problem } from './schemas/problem.ts';
 import { evidence, receipt } from './schemas/proofs.ts';
 

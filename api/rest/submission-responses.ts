@@ -1,8 +1,13 @@
 /** Turns the results of a submission into its response: the status of one transaction, or a list of items. */
 import { unknownIndex } from '../../ledger/types.ts';
+import type {
+  ItemJson,
+  PlaceJson,
+  TransactionJson,
+  TransactionStage,
+} from '../formats/json-types.ts';
 import { type Problem, problem, problems, unknownOutcome } from '../http/errors.ts';
 import { type HttpResponse, jsonResponse, noStore } from '../http/responses.ts';
-import type { ItemJson, PlaceJson, TransactionJson, TransactionStage } from '../json-types.ts';
 import type { CancelSignal, ItemResult, ListResult } from '../port.ts';
 import { placeInSummary, placeJson } from './block-head.ts';
 import type { ChannelContext } from './channel-contexts.ts';

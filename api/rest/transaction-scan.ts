@@ -9,7 +9,7 @@ import type { CreatorName } from '../../ledger/block-record.ts';
 import { headerTypeNames } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import { isFingerprint, matchesFilter } from '../envelope-content.ts';
+import { isFingerprint, matchesFilter } from '../formats/envelope-content.ts';
 import type { ChannelPort } from '../port.ts';
 import type { ParsedBlock } from './block-cache.ts';
 import { placeIn } from './block-head.ts';

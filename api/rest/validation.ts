@@ -4,8 +4,8 @@
  */
 import { Ajv, type ErrorObject, type ValidateFunction } from 'ajv';
 import type { FastifySchemaCompiler } from 'fastify';
+import type { Schema } from '../formats/json-schema.ts';
 import { type Problem, schemaProblem } from '../http/errors.ts';
-import type { Schema } from '../json-schema.ts';
 
 let ajv: Ajv | undefined;
 

@@ -4,7 +4,7 @@
  * after the fault. Afterwards the chains of all orderers are audited.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterJson } from '../../api/json-types.ts';
+import type { ClusterJson } from '../../api/formats/json-types.ts';
 import { apiPort, type Network } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { readyTimeoutMs } from '../../cli/supervisor/orderer-state.ts';

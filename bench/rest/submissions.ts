@@ -1,6 +1,6 @@
 /** The requests that submit lists of transactions to orderers, and their responses. */
 
-import type { ItemJson } from '../../api/json-types.ts';
+import type { ItemJson } from '../../api/formats/json-types.ts';
 import { type HttpResponse, headerIn, ResponseReader } from '../../client/http-response.ts';
 import { openSocket } from '../harness/load.ts';
 import {

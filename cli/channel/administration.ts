@@ -1,6 +1,6 @@
 /** Finds the orderers that a command of the administrator changes, and what they report. */
 import { existsSync } from 'node:fs';
-import type { InstallationJson } from '../../api/json-types.ts';
+import type { InstallationJson } from '../../api/formats/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { SurveyOptions } from '../client/chain-survey.ts';
 import { channelInUrls, networkUrls } from '../client/connection.ts';

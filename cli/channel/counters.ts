@@ -4,7 +4,7 @@
  * and could then vote twice. An instance may come from the orderer, because a wrong one keeps only that orderer
  * from voting.
  */
-import type { CounterJson } from '../../api/json-types.ts';
+import type { CounterJson } from '../../api/formats/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { type CounterEntry, formatCounter, parseCounter } from '../../ledger/counters.ts';

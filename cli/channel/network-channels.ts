@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { ChannelJson } from '../../api/json-types.ts';
+import type { ChannelJson } from '../../api/formats/json-types.ts';
 import { ProblemError } from '../../client/request.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';

@@ -1,5 +1,5 @@
 /** Counts the voting orderers of a REST channel for `quorum-check.ts`, from what they report about each other. */
-import type { MemberJson } from '../../api/json-types.ts';
+import type { MemberJson } from '../../api/formats/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { describeMissingKey, fetchInstallations, holdsKey } from '../client/installations.ts';

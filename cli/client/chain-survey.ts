@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { chain as chainSchema } from '../../api/json-types.ts';
+import { chain as chainSchema } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';

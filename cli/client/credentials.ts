@@ -1,7 +1,7 @@
 /** The tokens, keys and certificates of commands, and which orderer gets which. `docs/access.md` gives the rules. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { KeyIdentity } from '../../api/key-certificate.ts';
+import type { KeyIdentity } from '../../api/formats/key-certificate.ts';
 import { AddressGuard } from '../../base/address-guard.ts';
 import { attempt } from '../../base/attempt.ts';
 import type { Credentials } from '../../client/credentials.ts';

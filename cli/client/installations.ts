@@ -1,7 +1,7 @@
 /** Requests what the orderers have on their machines. Each speaks only for itself. */
 import { randomBytes } from 'node:crypto';
-import type { InstallationJson } from '../../api/json-types.ts';
-import { installation as installationSchema } from '../../api/json-types.ts';
+import type { InstallationJson } from '../../api/formats/json-types.ts';
+import { installation as installationSchema } from '../../api/formats/json-types.ts';
 import { ProblemError } from '../../client/request.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

@@ -1,6 +1,6 @@
 /** Lets a command that reads a transaction take its idempotency key in place of its ID. */
 import { type CommandUnknownOpts, InvalidArgumentError, Option } from 'commander';
-import { normalisePem } from '../../api/idempotency-keys.ts';
+import { normalisePem } from '../../api/formats/idempotency-keys.ts';
 import type { KeyQuery } from '../../client/prover.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';

@@ -1,5 +1,5 @@
 /** The state of each orderer as it reports it itself, beside the config that the light client has found. */
-import type { ClusterJson, HealthJson, MemberJson } from '../../api/json-types.ts';
+import type { ClusterJson, HealthJson, MemberJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';

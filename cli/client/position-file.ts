@@ -1,6 +1,6 @@
 /** The file in which `verbatim tail --position` keeps the last block that it has printed. */
 import { existsSync, readFileSync } from 'node:fs';
-import { formatPosition, type KnownBlock, parsePosition } from '../../api/positions.ts';
+import { formatPosition, type KnownBlock, parsePosition } from '../../api/formats/positions.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { Failure } from '../terminal/failure.ts';
 

@@ -1,6 +1,6 @@
 /** Says what a verified receipt or proof shows of its transaction, as lines of text or as JSON. */
-import { readContent } from '../../api/envelope-content.ts';
-import type { CreatorJson } from '../../api/json-types.ts';
+import { readContent } from '../../api/formats/envelope-content.ts';
+import type { CreatorJson } from '../../api/formats/json-types.ts';
 import { formatTime } from '../../api/rest/text.ts';
 import { toBase64, toHex } from '../../base/text.ts';
 import { describeCreator } from '../../ledger/creator.ts';

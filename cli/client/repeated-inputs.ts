@@ -5,8 +5,8 @@
  * conflict and name the place of the first one. The data there shows whether the input is the same.
  */
 
-import { writerNonceOf } from '../../api/idempotency-keys.ts';
-import type { ItemJson, PlaceJson } from '../../api/json-types.ts';
+import { writerNonceOf } from '../../api/formats/idempotency-keys.ts';
+import type { ItemJson, PlaceJson } from '../../api/formats/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import type { Client } from '../../client/client.ts';
 import { isPruned } from '../../client/light/source.ts';

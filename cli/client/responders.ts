@@ -2,7 +2,7 @@
  * Finds the address of each member of a channel. Commands act on what these addresses answer, and send them their
  * token. So a member must prove its number there, and no address is used that only one orderer has named.
  */
-import type { ClusterJson } from '../../api/json-types.ts';
+import type { ClusterJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { httpSource, systemRuntime } from '../../client/http-source.ts';
 import { isOwnAddress, provenId } from '../../client/light/witnesses.ts';

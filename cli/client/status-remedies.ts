@@ -1,5 +1,5 @@
 /** What `verbatim status` advises for each failure. The advice is the command's own, because an orderer may lie or be outdated. */
-import type { WarningJson } from '../../api/json-types.ts';
+import type { WarningJson } from '../../api/formats/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { expiryRemedy } from '../../orderer/host/certificate-expiry.ts';
 

@@ -3,7 +3,7 @@
  * has them in their order. The next inputs are read and signed meanwhile.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { TransactionStage } from '../../api/json-types.ts';
+import type { TransactionStage } from '../../api/formats/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import type { Client } from '../../client/client.ts';
 import { hasUnknownOutcome } from '../../client/request.ts';

@@ -5,7 +5,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
-import type { BlockJson, ListedTransactionJson } from '../../api/json-types.ts';
+import type { BlockJson, ListedTransactionJson } from '../../api/formats/json-types.ts';
 import { decodeData } from '../../api/rest/transaction-content.ts';
 import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

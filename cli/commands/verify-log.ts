@@ -1,6 +1,6 @@
 /** `verbatim verify proof`, and `verbatim verify chain --since`. */
 import { Command } from 'commander';
-import { formatPosition } from '../../api/positions.ts';
+import { formatPosition } from '../../api/formats/positions.ts';
 import { findJson, tidyLines } from '../../base/mailed-text.ts';
 import { fromBase64, toHex } from '../../base/text.ts';
 import type { Client } from '../../client/client.ts';

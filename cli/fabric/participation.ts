@@ -7,7 +7,7 @@ import type {
   ScrubStepJson,
   VotedBlocksJson,
   WarningJson,
-} from '../../api/json-types.ts';
+} from '../../api/formats/json-types.ts';
 import type { Check } from '../../api/port.ts';
 import { attempt } from '../../base/attempt.ts';
 import { responseMsMax } from '../../client/light/source-picker.ts';

@@ -1,7 +1,7 @@
 /** Checks a new orderer on another machine, and lists the steps that it still needs. */
 
 import { existsSync } from 'node:fs';
-import type { InstallationJson } from '../../api/json-types.ts';
+import type { InstallationJson } from '../../api/formats/json-types.ts';
 import type { Survey } from '../channel/administration.ts';
 import { describeMissingKey, fetchReport, holdsKey } from '../client/installations.ts';
 import { ordererKeyFile } from '../network/create-network.ts';

@@ -1,7 +1,7 @@
 /** Creates the settings of an orderer for another machine, from those of the others. */
 
 import { existsSync } from 'node:fs';
-import type { ClusterJson, InstallationJson } from '../../api/json-types.ts';
+import type { ClusterJson, InstallationJson } from '../../api/formats/json-types.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { clientsFile, findNetwork, metricsAddress } from '../network/home.ts';
 import {

@@ -1,6 +1,6 @@
 /** The steps that commands print for the machines of orderers, in the form that fits their installation. */
 import { basename, dirname } from 'node:path';
-import type { InstallationJson } from '../../api/json-types.ts';
+import type { InstallationJson } from '../../api/formats/json-types.ts';
 import { findEndpoints, type Survey } from '../channel/administration.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { unitFolder, unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';

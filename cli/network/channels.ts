@@ -1,7 +1,7 @@
 /** Lists, joins and leaves the channels of one REST orderer. */
 
-import type { ChannelJson } from '../../api/json-types.ts';
-import { channels as channelsSchema } from '../../api/json-types.ts';
+import type { ChannelJson } from '../../api/formats/json-types.ts';
+import { channels as channelsSchema } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
 import {

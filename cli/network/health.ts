@@ -1,8 +1,13 @@
 /** Queries the status and readiness of orderers, as they report it themselves. */
 
-import { hasTypesOf, type Typed } from '../../api/json-schema.ts';
-import type { ChainJson, ClusterJson, HealthJson, ProblemJson } from '../../api/json-types.ts';
-import * as schemas from '../../api/json-types.ts';
+import { hasTypesOf, type Typed } from '../../api/formats/json-schema.ts';
+import type {
+  ChainJson,
+  ClusterJson,
+  HealthJson,
+  ProblemJson,
+} from '../../api/formats/json-types.ts';
+import * as schemas from '../../api/formats/json-types.ts';
 import { defaultFetch, ResponseError, readBody, request } from '../../client/request.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
 import { isUnusableCounter } from '../supervisor/orderer-state.ts';

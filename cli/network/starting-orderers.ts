@@ -1,5 +1,5 @@
 /** Finds out whether REST orderers are still opening their channels, and how far they have come. */
-import type { ChannelJson, HealthJson } from '../../api/json-types.ts';
+import type { ChannelJson, HealthJson } from '../../api/formats/json-types.ts';
 import { type OrdererState, readyTimeoutMs } from '../supervisor/orderer-state.ts';
 import { StartProgress, tasksIn } from '../supervisor/start-progress.ts';
 import { Progress } from '../terminal/progress.ts';

@@ -4,7 +4,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { type ClientEntry, hashToken } from '../../api/access/client-list.ts';
-import { keyCertificateName } from '../../api/key-certificate.ts';
+import { keyCertificateName } from '../../api/formats/key-certificate.ts';
 import { attempt } from '../../base/attempt.ts';
 import { connectByKey, createRandomIdentity } from '../../client/key-connection.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';

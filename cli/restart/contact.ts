@@ -1,5 +1,5 @@
 /** An address at which an orderer may answer the steps of a restart (`orderer/restart/steps.ts`). */
-import type { RestartAnswerJson, RestartStateJson } from '../../api/json-types.ts';
+import type { RestartAnswerJson, RestartStateJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { systemRuntime } from '../../client/http-source.ts';
 import type { Runtime } from '../../client/light/source.ts';

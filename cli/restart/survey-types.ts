@@ -1,5 +1,5 @@
 /** What a survey of the orderers (`survey.ts`) needs, and what it finds. */
-import type { RestartStateJson } from '../../api/json-types.ts';
+import type { RestartStateJson } from '../../api/formats/json-types.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
 import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
 import type { RestartPeer } from '../../orderer/restart/restart-plan.ts';

@@ -3,7 +3,7 @@
  * continues. A single intact orderer may have the newest blocks, so a height counts by its certificate, and not by
  * the number of orderers that name it.
  */
-import type { RestartStateJson } from '../../api/json-types.ts';
+import type { RestartStateJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { fromBase64, toHex } from '../../base/text.ts';
 import {

@@ -1,7 +1,7 @@
 /** The state of an orderer of either kind, and the wait for another state. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { CounterJson } from '../../api/json-types.ts';
+import type { CounterJson } from '../../api/formats/json-types.ts';
 import { machine } from '../../base/limits/machine.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';

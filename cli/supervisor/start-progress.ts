@@ -1,5 +1,5 @@
 /** Follows the starts of orderers, which can take minutes on a slow machine or with a long chain. */
-import type { ProgressJson } from '../../api/json-types.ts';
+import type { ProgressJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
 import { readProcessStat } from '../machine/processes.ts';

@@ -1,7 +1,7 @@
 /** Finds what `verbatim scrub` checks at one orderer: a running or a stopped one, for REST or for Fabric. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ScrubStepJson } from '../../api/json-types.ts';
+import type { ScrubStepJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { fetchBody, ProblemError, parseJson, request } from '../../client/request.ts';
 import { readCounter, readCounterKey } from '../../counter/process/folder.ts';

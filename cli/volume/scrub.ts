@@ -3,7 +3,7 @@
  * that finds damage is repeated, and only what a repetition no longer finds counts as repaired.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ScrubStepJson } from '../../api/json-types.ts';
+import type { ScrubStepJson } from '../../api/formats/json-types.ts';
 import type { Damage } from '../../ledger/store/store.ts';
 import type { TakeStep } from '../../orderer/scrub/steps.ts';
 

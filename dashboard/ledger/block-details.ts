@@ -3,7 +3,7 @@
  * it contains. Nothing is verified here; `verify.ts` derives the same from verified blocks.
  */
 
-import type { CreatorJson, HeaderJson } from '../../api/json-types.ts';
+import type { CreatorJson, HeaderJson } from '../../api/formats/json-types.ts';
 import { fromBase64, toHex } from '../../base/text.ts';
 import { type ConfigSource, readLastConfig } from '../../client/light/configs.ts';
 import { parseBlock } from '../../ledger/block.ts';

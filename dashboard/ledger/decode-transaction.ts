@@ -1,7 +1,11 @@
 /** Reads an envelope in the browser, so that a page shows only what these bytes say. */
 
-import { readContent } from '../../api/envelope-content.ts';
-import type { ContentJson, CreatorJson, ListedTransactionJson } from '../../api/json-types.ts';
+import { readContent } from '../../api/formats/envelope-content.ts';
+import type {
+  ContentJson,
+  CreatorJson,
+  ListedTransactionJson,
+} from '../../api/formats/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import { portableCrypto } from '../../ledger/crypto/portable.ts';

@@ -1,6 +1,6 @@
 /** The last steps of a verification: compares the transactions on a page with a verified block. */
 
-import type { HeaderJson, ListedTransactionJson, PlaceJson } from '../../api/json-types.ts';
+import type { HeaderJson, ListedTransactionJson, PlaceJson } from '../../api/formats/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import type { Block } from '../../ledger/block.ts';
 import { portableCrypto as crypto } from '../../ledger/crypto/portable.ts';

@@ -1,6 +1,6 @@
 /** Verifies the configs of this orderer from what the user trusts: a genesis hash, or the text of an anchor. */
 
-import type { ChainJson } from '../../api/json-types.ts';
+import type { ChainJson } from '../../api/formats/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import { ConfigTree, configAt, type VerifiedConfig } from '../../client/light/configs.ts';
 import { memberOf } from '../../ledger/config/consortium.ts';

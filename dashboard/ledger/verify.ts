@@ -3,7 +3,7 @@
  * genesis hash or an anchor is trusted. Each value on the page is compared with one derived from verified bytes.
  */
 
-import type { BlockJson, HeaderJson } from '../../api/json-types.ts';
+import type { BlockJson, HeaderJson } from '../../api/formats/json-types.ts';
 import { fromBase64, fromHex, toHex } from '../../base/text.ts';
 import { HashLinks } from '../../client/light/hash-links.ts';
 import { VerificationError } from '../../client/light/source.ts';

@@ -1,5 +1,5 @@
 /** One block: its header, its certificate, its transactions in pages, and its config if it has one. */
-import type { BlockJson, ListedTransactionJson } from '../../api/json-types.ts';
+import type { BlockJson, ListedTransactionJson } from '../../api/formats/json-types.ts';
 import { badge, type Column, card, copyable, facts, table } from '../../api/pages/layout.ts';
 import { type Child, h, link } from '../../api/pages/markup.ts';
 import { curlLine, getJson } from '../api.ts';

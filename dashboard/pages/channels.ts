@@ -1,5 +1,5 @@
 /** The channels of this orderer. Each has a dashboard of its own, at its base URL. */
-import type { ChannelJson } from '../../api/json-types.ts';
+import type { ChannelJson } from '../../api/formats/json-types.ts';
 import { badge, type Column, card, table } from '../../api/pages/layout.ts';
 import { type Child, h, link, prose } from '../../api/pages/markup.ts';
 import { curlLine, ordererUrl } from '../api.ts';

@@ -1,5 +1,5 @@
 /** The transactions of one creator, or of all creators of an MSP, oldest first. */
-import type { ListedTransactionJson } from '../../api/json-types.ts';
+import type { ListedTransactionJson } from '../../api/formats/json-types.ts';
 import { type Column, card, facts, table } from '../../api/pages/layout.ts';
 import { type Child, h, link } from '../../api/pages/markup.ts';
 import { curlLine, getList, type ListPage } from '../api.ts';

@@ -1,6 +1,6 @@
 /** The orderers of the channel, the readiness of this one, evidence, and changes as they happen. */
 
-import type { CheckJson, HealthJson } from '../../api/json-types.ts';
+import type { CheckJson, HealthJson } from '../../api/formats/json-types.ts';
 import { badge, button, type Column, card, table } from '../../api/pages/layout.ts';
 import { type Child, h, prose } from '../../api/pages/markup.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';

@@ -1,6 +1,6 @@
 /** One transaction: its status and place, and what its envelope contains. */
 
-import type { BlockJson, TransactionJson } from '../../api/json-types.ts';
+import type { BlockJson, TransactionJson } from '../../api/formats/json-types.ts';
 import { badge, button, card, copyable, facts } from '../../api/pages/layout.ts';
 import { type Child, element, h, link, prose } from '../../api/pages/markup.ts';
 import { messageOf } from '../../base/attempt.ts';

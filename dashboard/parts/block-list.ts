@@ -1,5 +1,5 @@
 /** The newest blocks, or the blocks from the number in the URL downwards. */
-import type { BlockJson } from '../../api/json-types.ts';
+import type { BlockJson } from '../../api/formats/json-types.ts';
 import { badge, type Column, card, command, table } from '../../api/pages/layout.ts';
 import { type Child, element, h, link } from '../../api/pages/markup.ts';
 import { curlLine, getJson } from '../api.ts';

@@ -1,6 +1,6 @@
 /** Shows the config in a config block. */
 
-import type { CreatorJson } from '../../api/json-types.ts';
+import type { CreatorJson } from '../../api/formats/json-types.ts';
 import { type Column, card, facts, list, table } from '../../api/pages/layout.ts';
 import { type Child, h } from '../../api/pages/markup.ts';
 import { formatCount, shorten } from '../format.ts';

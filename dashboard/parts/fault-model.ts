@@ -1,6 +1,6 @@
 /** Shows the fault model in force, what it tolerates, and the state of this orderer's counter. */
 
-import type { ClusterJson, CounterJson } from '../../api/json-types.ts';
+import type { ClusterJson, CounterJson } from '../../api/formats/json-types.ts';
 import { badge, card, notice } from '../../api/pages/layout.ts';
 import { type Child, h, prose } from '../../api/pages/markup.ts';
 import { describeTolerance, type FaultModelName } from '../../ledger/fault-model.ts';

@@ -1,5 +1,5 @@
 /** What the orderer reports of its own machine: disk space, its certificate, and rejected files. */
-import type { ClusterJson, WarningJson } from '../../api/json-types.ts';
+import type { ClusterJson, WarningJson } from '../../api/formats/json-types.ts';
 import { card, facts, type Tone } from '../../api/pages/layout.ts';
 import { type Child, h } from '../../api/pages/markup.ts';
 import { formatSize, plural } from '../format.ts';

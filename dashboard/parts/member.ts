@@ -1,5 +1,5 @@
 /** Shows one orderer as the orderer that serves the page sees it. */
-import type { ClusterJson, MemberJson } from '../../api/json-types.ts';
+import type { ClusterJson, MemberJson } from '../../api/formats/json-types.ts';
 import { badge, facts, list, notice, type Tone } from '../../api/pages/layout.ts';
 import { type Child, h, prose } from '../../api/pages/markup.ts';
 import { formatCount, plural } from '../format.ts';

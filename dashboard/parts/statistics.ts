@@ -1,5 +1,5 @@
 /** The charts of the overview, and the samples behind them. */
-import type { SampleJson, StatisticsJson } from '../../api/json-types.ts';
+import type { SampleJson, StatisticsJson } from '../../api/formats/json-types.ts';
 import { choice } from '../../api/pages/layout.ts';
 import { type Child, h } from '../../api/pages/markup.ts';
 import { getJson } from '../api.ts';

@@ -1,6 +1,6 @@
 /** Shows values that several pages have. */
 
-import type { CreatorJson } from '../../api/json-types.ts';
+import type { CreatorJson } from '../../api/formats/json-types.ts';
 import { type Child, element, h, link } from '../../api/pages/markup.ts';
 import { encodeName, formatAge, formatCount, formatTime } from '../format.ts';
 

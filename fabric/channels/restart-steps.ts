@@ -2,7 +2,7 @@
  * The steps with which an operator continues a channel after too many consenters have lost their
  * votes (`orderer/reconfiguration/operator-restart.ts`). They run in the thread of the channel.
  */
-import type { CounterJson } from '../../api/json-types.ts';
+import type { CounterJson } from '../../api/formats/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import type { FaultModel } from '../../ledger/fault-model.ts';

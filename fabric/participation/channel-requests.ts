@@ -1,6 +1,6 @@
 /** The requests of the participation API about channels: list, join, update, remove, fetch a block. */
 import type { IncomingMessage } from 'node:http';
-import type { WarningJson } from '../../api/json-types.ts';
+import type { WarningJson } from '../../api/formats/json-types.ts';
 import { ParticipationError } from '../../api/port.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';

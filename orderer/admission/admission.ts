@@ -10,7 +10,7 @@
  * client wait.
  */
 
-import type { RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/formats/json-types.ts';
 import type { SubmitOptions } from '../../api/port.ts';
 import { countExactItems, countItems, encodeList, splitList } from '../../ledger/envelope.ts';
 import { admitRows, checkSignatures, scanList } from './admit-rows.ts';

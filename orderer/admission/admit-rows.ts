@@ -2,7 +2,7 @@
  * The synchronous part of admission: scans a client's list into rows, one for each envelope, and adds
  * the valid rows to the open batch. Consecutive valid rows, a *run*, are added by one copy.
  */
-import type { RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/formats/json-types.ts';
 import type { Columns } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { type ValidationCode, validationCodes } from '../../ledger/envelope-rule.ts';

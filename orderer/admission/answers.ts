@@ -9,7 +9,7 @@
  * one of its envelopes: another orderer may have had the same ID ordered first, or a new config may have removed the
  * writer. For such a batch, `#rejectLate` looks into the chain before it answers.
  */
-import type { RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/formats/json-types.ts';
 import { findConflicts, findPlaces } from './chain-lookup.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
 import type { PendingBatch } from './pending-batch.ts';

@@ -1,5 +1,5 @@
 /** Finds envelopes of a client's list that are in the chain already. */
-import type { RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/formats/json-types.ts';
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';

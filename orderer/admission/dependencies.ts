@@ -1,5 +1,5 @@
 /** What admission needs of the running epoch. */
-import type { RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/formats/json-types.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { Services } from '../services/services.ts';

@@ -3,7 +3,7 @@
  * results. The channel calls the `on…` methods as batches are decided and certified. Next step
  * after sealing: `payload/payload.ts` sends the batch to all orderers.
  */
-import type { RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/formats/json-types.ts';
 import type { BlockSummary } from '../../api/port.ts';
 import type { BatchNumber, Reference, ReplicaId } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';

@@ -1,5 +1,5 @@
 /** The progress of an own batch, and the clients that wait for it. `envelope-pool.ts` has its envelopes. */
-import type { RejectionCode, TransactionStage } from '../../api/json-types.ts';
+import type { RejectionCode, TransactionStage } from '../../api/formats/json-types.ts';
 import type { BlockSummary } from '../../api/port.ts';
 import type { Place } from '../../ledger/types.ts';
 import type { Batch } from '../payload/batch.ts';

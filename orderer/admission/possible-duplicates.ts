@@ -2,7 +2,7 @@
  * The rare way through admission: envelopes that may be in the chain already. Only the ledger can tell, so they wait for
  * it. An envelope that is found there gets its place, and any other one is admitted or rejected as usual.
  */
-import type { RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/formats/json-types.ts';
 import { validationCodes } from '../../ledger/envelope-rule.ts';
 import { admitConfig, admitRun, scanList } from './admit-rows.ts';
 import {

@@ -10,7 +10,7 @@
  * for ever if new envelopes kept joining the others. So admission takes no new ones while any waits for its third batch.
  * The batches then go one at a time, because only the first ones of an origin have a deadline, and a long queue would turn stale.
  */
-import type { RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/formats/json-types.ts';
 import type { EnvelopePool } from './envelope-pool.ts';
 import type { PendingBatch } from './pending-batch.ts';
 import type { SubmissionResult } from './submission-result.ts';

@@ -3,7 +3,7 @@
  * others are stored as runs of rows that went into one batch. `item` makes the result of a single
  * envelope on demand.
  */
-import type { RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/formats/json-types.ts';
 import type { ItemResult } from '../../api/port.ts';
 import type { Place } from '../../ledger/types.ts';
 import { toHex } from '../encoding/bytes.ts';

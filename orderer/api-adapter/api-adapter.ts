@@ -1,6 +1,6 @@
 /** Implements the API's view of a channel (`api/port.ts`), in the thread of the channel. */
 
-import type { ClusterJson, ScrubStepJson } from '../../api/json-types.ts';
+import type { ClusterJson, ScrubStepJson } from '../../api/formats/json-types.ts';
 import type {
   Administration,
   CancelSignal,

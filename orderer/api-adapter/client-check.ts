@@ -3,7 +3,7 @@
  * do not apply to other orderers. Refused envelopes do not affect the others of a list.
  */
 
-import type { RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/formats/json-types.ts';
 import type { ItemResult, ListResult } from '../../api/port.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId, encodeList, splitList } from '../../ledger/envelope.ts';

@@ -1,5 +1,5 @@
 /** The orderers of the channel, as this one sees them. The status of a peer is not verified. */
-import type { ClusterJson, MemberJson } from '../../api/json-types.ts';
+import type { ClusterJson, MemberJson } from '../../api/formats/json-types.ts';
 import type { Check } from '../../api/port.ts';
 import { describeTolerance } from '../../ledger/fault-model.ts';
 import type { Channel } from '../channel/channel.ts';

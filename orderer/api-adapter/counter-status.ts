@@ -1,5 +1,5 @@
 /** The trusted counter of this orderer, as the API shows it. */
-import type { CounterJson } from '../../api/json-types.ts';
+import type { CounterJson } from '../../api/formats/json-types.ts';
 import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
 
 export function counterStatus(epochs: EpochManager): CounterJson {

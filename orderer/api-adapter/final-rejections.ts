@@ -2,7 +2,7 @@
  * A client takes a rejection for "in no block, and never will be" (docs/api.md). But admission knows only this
  * orderer's config and ledger. The config may be outdated, and an earlier one may have allowed the transaction.
  */
-import type { RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/formats/json-types.ts';
 import type { ChannelPort } from '../../api/port.ts';
 import { doubtAbsence } from '../../api/waits.ts';
 import { createTurnQueue } from '../../base/turn-queue.ts';

@@ -2,7 +2,7 @@
  * Explains to a client why its envelope is rejected: the rule, and what in the envelope violates it.
  * Admission returns a code only, because it validates thousands of envelopes at a time.
  */
-import type { RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/formats/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { hasHighS } from '../../ledger/crypto/strict-ecdsa.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';

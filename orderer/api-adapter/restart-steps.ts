@@ -1,5 +1,5 @@
 /** Answers the requests of an operator's restart (`restart/steps.ts`), for REST and for Fabric's admin port. */
-import type { RestartAnswerJson, RestartStateJson } from '../../api/json-types.ts';
+import type { RestartAnswerJson, RestartStateJson } from '../../api/formats/json-types.ts';
 import { toBase64, toHex } from '../../base/text.ts';
 import { encodeBlock, parseRawDataBlock } from '../../ledger/block.ts';
 import { createClaim } from '../../ledger/claim.ts';

@@ -11,7 +11,7 @@ import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AccessControl } from '../../api/access/access-control.ts';
 import type { ClientList } from '../../api/access/client-list.ts';
-import type { WarningJson } from '../../api/json-types.ts';
+import type { WarningJson } from '../../api/formats/json-types.ts';
 import type { Check, LocalStatus } from '../../api/port.ts';
 import { attempt } from '../../base/attempt.ts';
 import type { Damage } from '../../ledger/store/store.ts';

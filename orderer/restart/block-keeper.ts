@@ -5,7 +5,7 @@
  * It journals a block before it signs it, and signs no other with that number. A restart may be interrupted when
  * only a liar has the certificate. The next one then finds the block in the reports of its signers.
  */
-import type { BlockVerdictJson, VotedBlocksJson } from '../../api/json-types.ts';
+import type { BlockVerdictJson, VotedBlocksJson } from '../../api/formats/json-types.ts';
 import { toBase64 } from '../../base/text.ts';
 import { headerDer, parseBlock, parseBlockHeader } from '../../ledger/block.ts';
 import { parseCertificate, signBlock } from '../../ledger/certificate.ts';

@@ -1,5 +1,5 @@
 /** Verifies and collects the signatures that orderers give in a restart. */
-import type { BlockVerdictJson } from '../../api/json-types.ts';
+import type { BlockVerdictJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { fromBase64 } from '../../base/text.ts';
 import { type Block, encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';

@@ -9,7 +9,7 @@
  * A damaged ledger may hide blocks of the journal. If b+1 others can read theirs, a correct orderer soon repairs it
  * from them, so the caller waits for that, and then treats it like a gap. Otherwise it is a loss.
  */
-import type { VotedBlocksJson } from '../../api/json-types.ts';
+import type { VotedBlocksJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { fromBase64 } from '../../base/text.ts';
 import { parseBlock, parseBlockHeader } from '../../ledger/block.ts';

@@ -4,7 +4,7 @@
  *
  *     request: a list of  the list of approvals · the head, as JSON · the blocks
  */
-import type { RestartAnswerJson } from '../../api/json-types.ts';
+import type { RestartAnswerJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
 import { approvalsMax } from '../../ledger/config/approval.ts';

@@ -3,7 +3,7 @@
  * and that its ledger lacks. An answer precedes the ledger's write, and `decided` precedes every signature,
  * so these blocks may have been answered. Nothing in the running channel changes.
  */
-import type { VotedBlocksJson } from '../../api/json-types.ts';
+import type { VotedBlocksJson } from '../../api/formats/json-types.ts';
 import { toBase64, toHex } from '../../base/text.ts';
 import { encodeBlockPrefix, encodeBlockSuffix } from '../../ledger/block.ts';
 import {

@@ -3,7 +3,7 @@
  * blocks. The command counts the steps, so a check goes on after the channel was opened again, and ends when the
  * command does.
  */
-import type { ScrubStepJson } from '../../api/json-types.ts';
+import type { ScrubStepJson } from '../../api/formats/json-types.ts';
 import { sleep } from '../../base/waits.ts';
 import type { Damage } from '../../ledger/store/store.ts';
 import { type CheckedChannel, channelFiles } from './channel-files.ts';

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
+import type { TransactionStage } from '../../api/formats/json-types.ts';
 import { ClientSignal } from '../../api/http/client-signal.ts';
-import type { TransactionStage } from '../../api/json-types.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
 import { type ChainLookup, findConflicts } from '../../orderer/admission/chain-lookup.ts';

@@ -1,7 +1,7 @@
 /** What a client is told when its envelope has not simply taken effect: only what is certain. */
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
-import type { RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/formats/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';

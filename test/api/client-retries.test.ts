@@ -3,7 +3,7 @@ import { createServer, type RequestListener } from 'node:http';
 import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
-import type { BlockJson } from '../../api/json-types.ts';
+import type { BlockJson } from '../../api/formats/json-types.ts';
 import { Client } from '../../client/client.ts';
 import { FakePort, transactionIdOf, Writer } from '../support/fake-port.ts';
 import { createTestApi, startTestApi, until } from '../support/test-api.ts';

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import t from 'tap';
-import { attachmentBytesMax } from '../../api/key-certificate.ts';
+import { attachmentBytesMax } from '../../api/formats/key-certificate.ts';
 import { AddressGuard } from '../../base/address-guard.ts';
 import { createToken, credentialsOfToken } from '../../cli/network/clients.ts';
 import { Client } from '../../client/client.ts';

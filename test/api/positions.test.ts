@@ -1,6 +1,6 @@
 /** Positions with hashes, as a follower without the client library uses them. */
 import t, { type Test } from 'tap';
-import { formatPosition, parsePosition } from '../../api/positions.ts';
+import { formatPosition, parsePosition } from '../../api/formats/positions.ts';
 import { Writer } from '../support/fake-port.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
 import { serveBlocks } from '../support/served-blocks.ts';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import type { ProblemJson } from '../../api/json-types.ts';
+import type { ProblemJson } from '../../api/formats/json-types.ts';
 import { fetchConfig } from '../../cli/channel/config-change.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
 import { findRoot } from '../../cli/client/chain-survey.ts';

@@ -1,6 +1,6 @@
 /** The check before a change of the channel, with the reports of orderers as its input. */
 import t from 'tap';
-import type { ClusterJson, MemberJson } from '../../api/json-types.ts';
+import type { ClusterJson, MemberJson } from '../../api/formats/json-types.ts';
 import { requireQuorum } from '../../cli/channel/quorum-check.ts';
 import { findVoters as findVotersIn } from '../../cli/channel/rest-voters.ts';
 import type { Responder } from '../../cli/client/responders.ts';

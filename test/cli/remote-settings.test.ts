@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import type { InstallationJson } from '../../api/json-types.ts';
+import type { InstallationJson } from '../../api/formats/json-types.ts';
 import { createRemoteSettings } from '../../cli/members/remote-settings.ts';
 import { initNetwork } from '../../cli/network/create-network.ts';
 import { ordererHome } from '../../cli/network/home.ts';

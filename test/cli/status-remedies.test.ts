@@ -5,7 +5,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
-import { warning } from '../../api/json-types.ts';
+import { warning } from '../../api/formats/json-types.ts';
 import type { NetworkStatus, OrdererStatus } from '../../cli/client/orderer-states.ts';
 import { remediesByCheck } from '../../cli/client/status-remedies.ts';
 import { statusNotes } from '../../cli/client/status-report.ts';

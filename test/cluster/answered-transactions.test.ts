@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import type { TransactionJson } from '../../api/json-types.ts';
+import type { TransactionJson } from '../../api/formats/json-types.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { fetchHealth } from '../../cli/network/health.ts';

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import type { ClusterJson, StatisticsJson } from '../../api/json-types.ts';
+import type { ClusterJson, StatisticsJson } from '../../api/formats/json-types.ts';
 import type { Writer } from '../../cli/channel/writers.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import {

@@ -10,7 +10,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
-import type { ClusterJson } from '../../api/json-types.ts';
+import type { ClusterJson } from '../../api/formats/json-types.ts';
 import { version } from '../../base/version.ts';
 import { findBuild } from '../../bench/rest/build.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';

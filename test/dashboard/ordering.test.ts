@@ -1,6 +1,6 @@
 /** Tests that no page is green while nothing can be ordered, and the warnings about the machine. */
 import t from 'tap';
-import type { MemberJson } from '../../api/json-types.ts';
+import type { MemberJson } from '../../api/formats/json-types.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { createTabOpener, findBarriers, see, skipReason } from './browser.ts';

@@ -1,6 +1,6 @@
 /** Takes the routes, their fields, and false values for each field from an orderer's OpenAPI document. */
 
-import { digest, digestOrEmpty, uint64 } from '../../api/json-schema.ts';
+import { digest, digestOrEmpty, uint64 } from '../../api/formats/json-schema.ts';
 import type { OpenApiDocument, Schema } from '../../api/pages/reference/document.ts';
 import { eventSchemas } from '../support/openapi-check.ts';
 import { type Answer, eventsType, mapItems, type Question, typeOf } from './lying-server.ts';

@@ -1,6 +1,6 @@
 /** The faulty orderer as clients see it: two ports, its key, and what it remembers. It tells one lie at a time. */
 
-import type { InstallationJson, RestartAnswerJson } from '../../api/json-types.ts';
+import type { InstallationJson, RestartAnswerJson } from '../../api/formats/json-types.ts';
 import type { OpenApiDocument } from '../../api/pages/reference/document.ts';
 import { attempt } from '../../base/attempt.ts';
 import { toBase64, toHex } from '../../base/text.ts';

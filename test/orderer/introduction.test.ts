@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import t from 'tap';
-import { encodeKeyCertificate, readAttachment } from '../../api/key-certificate.ts';
+import { encodeKeyCertificate, readAttachment } from '../../api/formats/key-certificate.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import {
   formatIntroduction,

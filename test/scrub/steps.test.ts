@@ -1,6 +1,6 @@
 /** The exchange of steps between the command and an orderer. */
 import t from 'tap';
-import type { ScrubStepJson } from '../../api/json-types.ts';
+import type { ScrubStepJson } from '../../api/formats/json-types.ts';
 import { scrubChannel } from '../../cli/volume/scrub.ts';
 import { takeStepsInTurn } from '../../orderer/scrub/steps.ts';
 

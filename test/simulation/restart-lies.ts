@@ -1,6 +1,6 @@
 /** What a Byzantine orderer can tell the administrator during a restart. */
 
-import type { RestartStateJson, VotedBlocksJson } from '../../api/json-types.ts';
+import type { RestartStateJson, VotedBlocksJson } from '../../api/formats/json-types.ts';
 import { toBase64 } from '../../base/text.ts';
 import { encodeBlock, hashData, headerHash, parseBlock } from '../../ledger/block.ts';
 import {

@@ -5,7 +5,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import type { ClusterJson, RejectionCode, TransactionStage } from '../../api/json-types.ts';
+import type { ClusterJson, RejectionCode, TransactionStage } from '../../api/formats/json-types.ts';
 import type {
   Administration,
   ChainStatus,

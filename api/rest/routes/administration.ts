@@ -2,11 +2,11 @@
 
 import { toBase64 } from '../../../base/text.ts';
 import { splitList } from '../../../ledger/envelope.ts';
+import { binary, described, matching } from '../../formats/json-schema.ts';
+import type { InstallationJson } from '../../formats/json-types.ts';
 import { problem } from '../../http/errors.ts';
 import { octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noStore } from '../../http/responses.ts';
-import { binary, described, matching } from '../../json-schema.ts';
-import type { InstallationJson } from '../../json-types.ts';
 import { ChannelStoppedError } from '../../port.ts';
 import type { App } from '../context.ts';
 import { bodyOf, returnsJson } from '../schemas/operations.ts';

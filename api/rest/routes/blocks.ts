@@ -1,6 +1,7 @@
 /** Routes that read blocks: one block, its header, or a range. */
 import type { BlockNumber } from '../../../ledger/types.ts';
 import type { Client } from '../../access/roles.ts';
+import { binary } from '../../formats/json-schema.ts';
 import { isProblem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import {
@@ -10,7 +11,6 @@ import {
   noCache,
   type ResponseHeaders,
 } from '../../http/responses.ts';
-import { binary } from '../../json-schema.ts';
 import type { TransactionDetail } from '../block-cache.ts';
 import type { BlockHead } from '../block-head.ts';
 import { isHash, resolveBlock } from '../block-names.ts';

@@ -1,11 +1,11 @@
 /** Routes that describe a channel: the state of its chain, its orderers, and its last minutes. */
 
 import { createTurnQueue } from '../../../base/turn-queue.ts';
+import { binary, digest } from '../../formats/json-schema.ts';
+import type { ChainJson, ClusterJson, StatisticsJson } from '../../formats/json-types.ts';
 import { problem } from '../../http/errors.ts';
 import { octetStreamType } from '../../http/media-types.ts';
 import { httpResponse, jsonResponse, noCache, noStore } from '../../http/responses.ts';
-import { binary, digest } from '../../json-schema.ts';
-import type { ChainJson, ClusterJson, StatisticsJson } from '../../json-types.ts';
 import type { App } from '../context.ts';
 import { responses, returnsJson } from '../schemas/operations.ts';
 import { integerParameter, parameter, query } from '../schemas/parameters.ts';

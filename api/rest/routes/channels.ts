@@ -1,10 +1,10 @@
 /** Routes that list, join and remove the channels of this orderer. */
 
+import { binary, matching } from '../../formats/json-schema.ts';
+import type { ChannelJson, ChannelsJson } from '../../formats/json-types.ts';
 import { problem } from '../../http/errors.ts';
 import { octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noCache, noContent, noStore } from '../../http/responses.ts';
-import { binary, matching } from '../../json-schema.ts';
-import type { ChannelJson, ChannelsJson } from '../../json-types.ts';
 import {
   type ChannelSummary,
   describeFailures,

@@ -4,10 +4,10 @@
 
 import { toBase64 } from '../../../base/text.ts';
 import type { Evidence } from '../../../ledger/verify/evidence.ts';
+import { arrayOf } from '../../formats/json-schema.ts';
 import { isProblem } from '../../http/errors.ts';
 import { jsonType } from '../../http/media-types.ts';
 import { jsonResponse, noCache } from '../../http/responses.ts';
-import { arrayOf } from '../../json-schema.ts';
 import { readConfigBlocksBelow } from '../config-blocks.ts';
 import type { App } from '../context.ts';
 import { responses } from '../schemas/operations.ts';

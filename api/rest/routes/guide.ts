@@ -3,10 +3,10 @@
  * and a page for each problem code.
  */
 
+import { text } from '../../formats/json-schema.ts';
 import { problem, problems } from '../../http/errors.ts';
 import { htmlType, jsonType, textType } from '../../http/media-types.ts';
 import { httpResponse, jsonResponse, noCache } from '../../http/responses.ts';
-import { text } from '../../json-schema.ts';
 import { writeDashboard } from '../../pages/html.ts';
 import { writeProblem } from '../../pages/reference/page.ts';
 import { checkJoined } from '../channel-urls.ts';

@@ -1,7 +1,7 @@
 /** Liveness and readiness routes, in the style of Kubernetes. */
 
+import type { CheckJson, HealthJson } from '../../formats/json-types.ts';
 import { type HttpResponse, jsonResponse, noStore } from '../../http/responses.ts';
-import type { CheckJson, HealthJson } from '../../json-types.ts';
 import { checkJoined } from '../channel-urls.ts';
 import type { App } from '../context.ts';
 import { returnsJson } from '../schemas/operations.ts';

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
 import type { FastifyRequest } from 'fastify';
+import { text } from '../../formats/json-schema.ts';
 import { problem, problems } from '../../http/errors.ts';
 import { htmlType, jsonType } from '../../http/media-types.ts';
 import {
@@ -12,7 +13,6 @@ import {
   noCache,
   type ResponseHeaders,
 } from '../../http/responses.ts';
-import { text } from '../../json-schema.ts';
 import { type Assets, type Encoded, getAssets, selectEncoding } from '../../pages/assets.ts';
 import { securityHeaders } from '../../pages/html.ts';
 import type { OpenApiDocument } from '../../pages/reference/document.ts';

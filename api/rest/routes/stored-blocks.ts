@@ -1,10 +1,10 @@
 /** Routes that return many blocks in stored form, for clients that copy and verify the chain. */
 import { encodeList } from '../../../ledger/envelope.ts';
 import type { BlockNumber } from '../../../ledger/types.ts';
+import { binary, text } from '../../formats/json-schema.ts';
 import { isProblem } from '../../http/errors.ts';
 import { blocksType } from '../../http/media-types.ts';
 import { type HandlerResult, httpResponse, noStore } from '../../http/responses.ts';
-import { binary, text } from '../../json-schema.ts';
 import type { CancelSignal, ChannelPort } from '../../port.ts';
 import { resolveBlock } from '../block-names.ts';
 import { readCursor } from '../chain-stream.ts';

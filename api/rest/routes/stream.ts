@@ -1,13 +1,13 @@
 /** Routes that stream blocks, headers or transactions as server-sent events (`chain-stream.ts`). */
 
+import { text } from '../../formats/json-schema.ts';
+import type { HeaderEventJson, HeaderJson } from '../../formats/json-types.ts';
+import type { KnownBlock } from '../../formats/positions.ts';
 import { isProblem } from '../../http/errors.ts';
 import { formatId } from '../../http/event-stream.ts';
 import { eventsType } from '../../http/media-types.ts';
 import { compactText } from '../../http/responses.ts';
-import { text } from '../../json-schema.ts';
-import type { HeaderEventJson, HeaderJson } from '../../json-types.ts';
 import type { ChannelPort } from '../../port.ts';
-import type { KnownBlock } from '../../positions.ts';
 import type { BlockView, ParsedBlock, TransactionDetail } from '../block-cache.ts';
 import { type EventFormat, openStream } from '../chain-stream.ts';
 import type { App } from '../context.ts';

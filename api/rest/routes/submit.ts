@@ -6,6 +6,7 @@
 
 import type { FastifyRequest } from 'fastify';
 import { keepConnection } from '../../../base/limits/connection-limit.ts';
+import { arrayOf, binary, described, text, type ValueOf } from '../../formats/json-schema.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
 import {
   envelopesType,
@@ -17,7 +18,6 @@ import {
   textType,
 } from '../../http/media-types.ts';
 import type { HttpResponse } from '../../http/responses.ts';
-import { arrayOf, binary, described, text, type ValueOf } from '../../json-schema.ts';
 import type { Api, App } from '../context.ts';
 import { isRepeated, parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
 import { waitForCertifiedBlocks } from '../read-waits.ts';

@@ -1,10 +1,10 @@
 /** Routes that list transactions in pages. */
 
 import type { BlockNumber } from '../../../ledger/types.ts';
+import type { Typed } from '../../formats/json-schema.ts';
 import { isProblem, type Problem } from '../../http/errors.ts';
 import { jsonType } from '../../http/media-types.ts';
 import { httpResponse, noStore } from '../../http/responses.ts';
-import type { Typed } from '../../json-schema.ts';
 import type { CancelSignal } from '../../port.ts';
 import { isHash, resolveBlock, resolveNewest, resolveStart } from '../block-names.ts';
 import type { ChannelContext } from '../channel-contexts.ts';

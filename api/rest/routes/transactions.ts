@@ -4,6 +4,8 @@ import { strict as assert } from 'node:assert';
 import type { Crypto } from '../../../ledger/crypto-interface.ts';
 import { unknownIndex } from '../../../ledger/types.ts';
 import { makeReceipt } from '../../../ledger/verify/receipt.ts';
+import { binary, digest } from '../../formats/json-schema.ts';
+import type { TransactionJson } from '../../formats/json-types.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import {
@@ -13,8 +15,6 @@ import {
   noCache,
   noStore,
 } from '../../http/responses.ts';
-import { binary, digest } from '../../json-schema.ts';
-import type { TransactionJson } from '../../json-types.ts';
 import type { TransactionStatus } from '../../port.ts';
 import type { ParsedBlock } from '../block-cache.ts';
 import { placeIn, placeJson } from '../block-head.ts';

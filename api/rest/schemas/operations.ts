@@ -1,5 +1,5 @@
 /** Builds the schemas of bodies, responses and headers, which describe a route in `/openapi.json`. */
-import { jsonType, problemType } from '../../http/media-types.ts';
+
 import {
   arrayOf,
   described,
@@ -8,7 +8,8 @@ import {
   text,
   uint,
   uint64,
-} from '../../json-schema.ts';
+} from '../../formats/json-schema.ts';
+import { jsonType, problemType } from '../../http/media-types.ts';
 import { type SchemaName, schemaRef } from '../schemas.ts';
 import { named } from './parameters.ts';
 

@@ -10,7 +10,7 @@ import {
   text,
   uint64,
   type ValuesOf,
-} from '../../json-schema.ts';
+} from '../../formats/json-schema.ts';
 
 export type Parameters<M extends Members> = Typed<ValuesOf<M>> & { readonly properties: M };
 

@@ -1,6 +1,5 @@
 /** The schema of problem documents, with the extension members that problems have. */
 
-import { problems } from '../../http/errors.ts';
 import {
   arrayOf,
   described,
@@ -10,8 +9,9 @@ import {
   text,
   uint,
   uint64,
-} from '../../json-schema.ts';
-import { outcome, place } from '../../json-types.ts';
+} from '../../formats/json-schema.ts';
+import { outcome, place } from '../../formats/json-types.ts';
+import { problems } from '../../http/errors.ts';
 
 const standardMembers = {
   type: described(text, 'The path of the page with meaning and remedy.'),

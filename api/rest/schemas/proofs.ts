@@ -13,8 +13,8 @@ import {
   text,
   uint,
   uint64,
-} from '../../json-schema.ts';
-import { metadataValue, signature } from '../../json-types.ts';
+} from '../../formats/json-schema.ts';
+import { metadataValue, signature } from '../../formats/json-types.ts';
 
 const version: Typed<1> = { type: 'integer', enum: [1] };
 

@@ -11,7 +11,7 @@
  * only as they are used. So a channel whose share is too small for them still runs, and the status has a warning.
  */
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
-import type { WarningJson } from '../../../api/json-types.ts';
+import type { WarningJson } from '../../../api/formats/json-types.ts';
 import { budget } from '../../../base/limits/budget.ts';
 import { machine } from '../../../base/limits/machine.ts';
 import type { ChannelSettings } from '../../../ledger/config/settings.ts';

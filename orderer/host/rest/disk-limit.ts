@@ -6,7 +6,7 @@
  * channel do not fit the limit, because only the administrator can change those.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { WarningJson } from '../../../api/json-types.ts';
+import type { WarningJson } from '../../../api/formats/json-types.ts';
 import { gauge, type Metric } from '../../../base/metrics/metric.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';

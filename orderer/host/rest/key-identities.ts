@@ -1,5 +1,5 @@
-/** The keys of an orderer for key connections (`api/key-certificate.ts`), and the addresses to which it opens them. */
-import { attachmentBytesMax, type KeyIdentity } from '../../../api/key-certificate.ts';
+/** The keys of an orderer for key connections (`api/formats/key-certificate.ts`), and the addresses to which it opens them. */
+import { attachmentBytesMax, type KeyIdentity } from '../../../api/formats/key-certificate.ts';
 import { AddressGuard } from '../../../base/address-guard.ts';
 import { attempt } from '../../../base/attempt.ts';
 import { createKeyIdentity, createRandomIdentity } from '../../../client/key-connection.ts';

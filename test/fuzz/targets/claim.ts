@@ -1,7 +1,7 @@
 /** The JSON of a claim, and the check of types that commands apply to the reports of orderers. */
 import { strict as assert } from 'node:assert';
-import { hasTypesOf } from '../../../api/json-schema.ts';
-import { claim as schema } from '../../../api/json-types.ts';
+import { hasTypesOf } from '../../../api/formats/json-schema.ts';
+import { claim as schema } from '../../../api/formats/json-types.ts';
 import { attempt } from '../../../base/attempt.ts';
 import { toHex } from '../../../base/text.ts';
 import { readClaim } from '../../../client/http-source.ts';

@@ -3,7 +3,7 @@
  * `/openapi.json`. Unbounded numbers are decimal strings, digests lowercase hex, bytes base64, times
  * RFC 3339.
  */
-import { faultModelNames } from '../ledger/fault-model.ts';
+import { faultModelNames } from '../../ledger/fault-model.ts';
 import {
   arrayOf,
   base64,

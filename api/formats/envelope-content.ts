@@ -1,8 +1,8 @@
 /** What the envelope of a transaction says. The dashboard derives it again to verify a response. */
-import { headerTypeNames } from '../ledger/creator.ts';
-import { parseHeaders } from '../ledger/envelope.ts';
-import { empty, getBytes } from '../ledger/protobuf.ts';
-import { proto } from '../ledger/protobuf-fields.ts';
+import { headerTypeNames } from '../../ledger/creator.ts';
+import { parseHeaders } from '../../ledger/envelope.ts';
+import { empty, getBytes } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import type { ContentJson, CreatorJson } from './json-types.ts';
 
 export type EnvelopeContent = { readonly content: ContentJson; readonly data: Uint8Array };

@@ -2,9 +2,9 @@
  * What both ends of a *key connection* share. That is TLS 1.3 at the port of the API, in which the client proves a bare
  * key. No CA is involved: a self-signed certificate only carries the key, so its names and dates mean nothing.
  */
-import type { Signer } from '../ledger/crypto-interface.ts';
-import { constructedTag, DerReader, encodeElement, tags } from '../ledger/der.ts';
-import { parsePublicKey } from '../ledger/public-key.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
+import { constructedTag, DerReader, encodeElement, tags } from '../../ledger/der.ts';
+import { parsePublicKey } from '../../ledger/public-key.ts';
 
 /**
  * A client asks for a key connection by offering one of these ALPN names, which pass proxies that route by the server's

@@ -3,10 +3,10 @@
  * creator give the ID, so the index of IDs finds the transaction, and nothing is stored for the key. Keys in the chain
  * outlive versions of the program: these derivations must never change.
  */
-import type { Crypto } from '../ledger/crypto-interface.ts';
-import { serializedIdentity } from '../ledger/envelope.ts';
-import { toUtf8 } from '../ledger/protobuf.ts';
-import { canonicalPem } from '../ledger/public-key.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
+import { serializedIdentity } from '../../ledger/envelope.ts';
+import { toUtf8 } from '../../ledger/protobuf.ts';
+import { canonicalPem } from '../../ledger/public-key.ts';
 
 type Sha256 = Crypto['sha256'];
 
