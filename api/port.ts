@@ -6,7 +6,7 @@
 
 import type { CancelSignal } from '../base/waits.ts';
 import type { BlockRecord } from '../ledger/block-record.ts';
-import type { BlockReadResult, Store } from '../ledger/store/store.ts';
+import type { BlockReadResult, Store } from '../ledger/store-interface.ts';
 import type { BlockNumber, ChannelId, Digest, Place } from '../ledger/types.ts';
 import type { Evidence } from '../ledger/verify/evidence.ts';
 import type { LogReads } from '../proofs/log-reads.ts';

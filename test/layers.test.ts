@@ -288,15 +288,15 @@ const layers: Readonly<Record<string, Rule>> = {
       'node:',
     ],
   },
-  'client/light/': { imports: pureLedger, types: ['ledger/store/'] },
-  api: { imports: ['api/formats/'], types: ['proofs', ...pureLedger, 'ledger/store/'] },
+  'client/light/': { imports: pureLedger },
+  api: { imports: ['api/formats/'], types: ['proofs', ...pureLedger] },
   'api/formats/': { imports: pureLedger },
 
   'proofs/log/': { imports: ['proofs', 'ledger/', 'base/io/', 'native', 'node:zlib'] },
   // Formats and verifiers, which also run in a browser.
   proofs: { imports: pureLedger },
 
-  'ledger/verify/': { imports: pureLedger, types: ['ledger/store/'] },
+  'ledger/verify/': { imports: pureLedger },
   'ledger/store/': { imports: ['ledger/', 'base/io/', 'level', 'node:'] },
   'ledger/updates/': { imports: [...pureLedger, 'ledger/crypto/'] },
   'ledger/consortium/': { imports: [...pureLedger, 'ledger/crypto/'] },

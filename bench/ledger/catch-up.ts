@@ -11,7 +11,7 @@ import { integerParser } from '../../cli/terminal/output.ts';
 import { RemoteChain } from '../../client/remote-chain.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
-import type { NewBlock } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store-interface.ts';
 import { formatCount, showProgress, type Text } from '../harness/report.ts';
 import { waitUntil } from '../harness/servers.ts';
 import { subcommand } from '../harness/subcommand.ts';

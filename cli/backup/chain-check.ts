@@ -9,7 +9,7 @@ import { lastConfigOf } from '../../client/light/configs.ts';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
-import type { ChainStart, NewBlock } from '../../ledger/store/store.ts';
+import type { ChainStart, NewBlock } from '../../ledger/store-interface.ts';
 import {
   auditNextBlock,
   type CertifiedBlock,

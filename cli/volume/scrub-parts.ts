@@ -9,7 +9,7 @@ import { journalOwner, readJoinBlock } from '../../fabric/channels/channel-folde
 import { checkKeptKeys } from '../../fabric/channels/kept-keys.ts';
 import { FileReading } from '../../fabric/settings/orderer-files.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
-import type { Damage } from '../../ledger/store/store.ts';
+import type { Damage } from '../../ledger/store-interface.ts';
 import { checkOrdererKeys } from '../../orderer/files/identity.ts';
 import { explainStartError } from '../../orderer/files/start-error.ts';
 import { findChannelFolders, genesisFile } from '../../orderer/host/channels/channel-folders.ts';

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ScrubStepJson } from '../../api/formats/json-types.ts';
-import type { Damage } from '../../ledger/store/store.ts';
+import type { Damage } from '../../ledger/store-interface.ts';
 import type { TakeStep } from '../../orderer/scrub/steps.ts';
 
 export type ScrubResult = {

@@ -7,7 +7,7 @@ import { headerHash, parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
 import { type ChannelConfig, isSignedByFabric } from '../../ledger/config/config.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
-import type { ChainStart, NewBlock } from '../../ledger/store/store.ts';
+import type { ChainStart, NewBlock } from '../../ledger/store-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { auditBlock, type ChainHead } from '../../ledger/verify/audit.ts';
 import type { BlockVerificationContext } from '../../ledger/verify/verify-blocks.ts';

@@ -7,7 +7,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 import { type BlockSource, Download } from '../../orderer/catch-up/download.ts';
 import type { ConfigHistory } from '../../orderer/epoch/config-history.ts';

@@ -13,7 +13,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { writeFileDurably } from '../../base/io/durable-write.ts';
-import type { Damage } from '../../ledger/store/store.ts';
+import type { Damage } from '../../ledger/store-interface.ts';
 import { findMissingNames } from '../../orderer/files/certificate-check.ts';
 import type { Credentials } from './own-credentials.ts';
 

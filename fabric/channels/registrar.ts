@@ -9,7 +9,7 @@ import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { hasConsenterIdentities } from '../../ledger/fabric/raft.ts';
 import { checkJoinedRaftConfig } from '../../ledger/fabric/raft-rules.ts';
-import type { Damage } from '../../ledger/store/store.ts';
+import type { Damage } from '../../ledger/store-interface.ts';
 import { findJoinHazard } from '../../ledger/updates/proposed-update.ts';
 import { deleteChannelFolder } from '../../orderer/host/channels/channel-folders.ts';
 import { ChannelRegistry } from '../../orderer/host/channels/channel-registry.ts';

@@ -9,7 +9,7 @@ import { isOwnBlock } from '../../ledger/config/config.ts';
 import { consentersMax } from '../../ledger/config/membership.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import type { Epoch } from '../../orderer/epoch/epoch.ts';
 
 /** Earlier versions could give block 1 the time 0, with which it looks like a block of Fabric's. */

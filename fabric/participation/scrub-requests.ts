@@ -6,7 +6,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { describeFailures, type Port } from '../../api/port.ts';
-import type { Damage } from '../../ledger/store/store.ts';
+import type { Damage } from '../../ledger/store-interface.ts';
 import { ApiError } from './api-error.ts';
 import type { Answer } from './channel-requests.ts';
 

@@ -7,6 +7,7 @@
  * copies: the replacements of damaged blocks, and the blocks that pruning keeps.
  */
 import { type Folder, ignoreUnreadable, readFileSize, withFile } from '../../base/io/disk.ts';
+import type { PruningPoint } from '../store-interface.ts';
 import type { BlockNumber } from '../types.ts';
 import {
   copiesName,
@@ -32,7 +33,6 @@ import {
   parseEntry,
 } from './segment-entry.ts';
 import { SegmentWriter, writeBufferBytes } from './segment-writer.ts';
-import type { PruningPoint } from './store.ts';
 
 export type BlockFilesOptions = {
   /** A segment that has reached this size takes no more blocks. */

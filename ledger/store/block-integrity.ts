@@ -3,9 +3,9 @@
 import { headerHash, parseBlockHeader, parseRawDataBlock } from '../block.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { empty, equalBytes } from '../protobuf.ts';
+import type { NewBlock } from '../store-interface.ts';
 import type { BlockNumber } from '../types.ts';
 import { type Entry, encodeSummary, hasValidChecksum, headerHashOf } from './segment-entry.ts';
-import type { NewBlock } from './store.ts';
 
 /** Checks the block of an entry that was read from the disk. Returns the first error, or undefined. */
 export function entryError(crypto: Crypto, entry: Entry | undefined): string | undefined {

@@ -2,10 +2,10 @@
 
 import { fromHex } from '../../base/text.ts';
 import { readEnvelopeIds } from '../bulk/block-data-reader.ts';
+import type { BlockReader, BlockReadResult } from '../store-interface.ts';
 import type { BlockNumber } from '../types.ts';
 import { entryError, intactBlocks } from './block-integrity.ts';
 import type { ChainStore, ChainStoreDependencies } from './chain-store.ts';
-import type { BlockReader, BlockReadResult } from './store.ts';
 
 const blocksPerRead = 64;
 /** Each read waits for two turns of a busy channel, so one at a time would be slower than the chain grows. */

@@ -8,6 +8,7 @@ import type { Folder } from '../../base/io/disk.ts';
 import { toHex } from '../../base/text.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { equalBytes } from '../protobuf.ts';
+import type { OnProgress } from '../store-interface.ts';
 import type { BlockNumber } from '../types.ts';
 import type { BlockFiles } from './block-files.ts';
 import { isCopies, markerOf } from './file-names.ts';
@@ -23,7 +24,6 @@ import { type FoundBlock, RecordDatabase } from './record-database.ts';
 import type { Head } from './record-keys.ts';
 import type { EntryPlace, PlacedEntry, ScanRange } from './scan-entries.ts';
 import { entryHeaderBytes, hasValidChecksum, headerHashOf, parseHeader } from './segment-entry.ts';
-import type { OnProgress } from './store.ts';
 
 export type RecordSources = {
   readonly crypto: Crypto;

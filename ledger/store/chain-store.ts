@@ -7,13 +7,19 @@ import type { DualSlotFile } from '../../base/io/dual-slot-file.ts';
 import { fromHex, toHex } from '../../base/text.ts';
 import { headerHash as hashHeader, parseBlockHeader } from '../block.ts';
 import type { Crypto } from '../crypto-interface.ts';
+import type {
+  ChainStart,
+  ChainWriter,
+  Damage,
+  NewBlock,
+  PruningPoint,
+} from '../store-interface.ts';
 import type { BlockNumber, Digest } from '../types.ts';
 import { assertFollows, verifiedEntry } from './block-integrity.ts';
 import type { HashIndex } from './hash-index.ts';
 import { isStored, type StoredRange } from './pruning-marks.ts';
 import { RecentBlocks } from './recent-blocks.ts';
 import { type Entry, encodeSummary, headerHashOf } from './segment-entry.ts';
-import type { ChainStart, ChainWriter, Damage, NewBlock, PruningPoint } from './store.ts';
 import type { StoredChain } from './stored-chain.ts';
 
 /** Delay between the first buffered block and the write. A write starts earlier if this many blocks or bytes are buffered. */

@@ -5,6 +5,7 @@
 
 import { join } from 'node:path';
 import type { BlockRecord } from '../block-record.ts';
+import type { Damage, PruningPoint } from '../store-interface.ts';
 import type { BlockNumber, Digest } from '../types.ts';
 import { openRecords, type RecordSources, rebuildRecords } from './build-records.ts';
 import { fileNames } from './file-names.ts';
@@ -14,7 +15,6 @@ import { readEntries, readEntriesInto, readShortIds } from './read-entries.ts';
 import type { RecordDatabase } from './record-database.ts';
 import { type StoredBlockValue, toBlockRecord } from './record-keys.ts';
 import type { Entry } from './segment-entry.ts';
-import type { Damage, PruningPoint } from './store.ts';
 import type { ChainEnd, StoredChain } from './stored-chain.ts';
 
 export type DiskChainOptions = RecordSources & {

@@ -6,6 +6,7 @@
 import type { Folder } from '../../base/io/disk.ts';
 import { DualSlotFile } from '../../base/io/dual-slot-file.ts';
 import type { Crypto } from '../crypto-interface.ts';
+import type { OnProgress, Store } from '../store-interface.ts';
 import { BlockFiles, defaultFileOptions } from './block-files.ts';
 import type { SetTimer } from './chain-store.ts';
 import { DiskChain } from './disk-chain.ts';
@@ -15,7 +16,6 @@ import { readDurableHeight } from './ledger-reader.ts';
 import { openLevelDatabase } from './level-database.ts';
 import { migrate } from './migration.ts';
 import { emptyTip, openChain } from './open-chain.ts';
-import type { OnProgress, Store } from './store.ts';
 import { writeGuards } from './version-guards.ts';
 
 export type StoreOptions = {

@@ -6,6 +6,7 @@
  */
 import { type Folder, readUnlessDamaged } from '../../base/io/disk.ts';
 import { empty } from '../protobuf.ts';
+import type { Damage, OnProgress } from '../store-interface.ts';
 import type { BlockNumber } from '../types.ts';
 import { FileRun } from './file-run.ts';
 import { entryKey, runBlocksMax } from './index-entry.ts';
@@ -14,7 +15,6 @@ import { mergeRuns, selectRunsToMerge } from './merge-runs.ts';
 import { memoryRunBlocksMax, type ReadShortIds, rebuildRun } from './rebuild-run.ts';
 import { DamagedRunError, MemoryRun, type Run } from './run.ts';
 import { shortIdBytes } from './segment-entry.ts';
-import type { Damage, OnProgress } from './store.ts';
 
 export class HashIndex {
   /** Called for each run that was damaged. It is built again from the short IDs of its blocks. */

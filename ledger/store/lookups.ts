@@ -6,13 +6,13 @@ import { parseBlock } from '../block.ts';
 import type { BlockRecord, CreatorName } from '../block-record.ts';
 import { computeEnvelopeId } from '../envelope.ts';
 import { equalBytes } from '../protobuf.ts';
+import type { BlockReader, Lookups } from '../store-interface.ts';
 import { type BlockNumber, type Digest, type Place, unknownIndex } from '../types.ts';
 import type { ChainStore, ChainStoreDependencies } from './chain-store.ts';
 import { type BlockDescription, describeUnwritten } from './describe-block.ts';
 import { isStored } from './pruning-marks.ts';
 import { listOf, unlisted } from './record-keys.ts';
 import { matchingIndexes, shortIdsOf } from './segment-entry.ts';
-import type { BlockReader, Lookups } from './store.ts';
 
 export function createLookups(
   { crypto, chain, index: transactions }: ChainStoreDependencies,

@@ -17,12 +17,12 @@
 import type { Folder } from '../../base/io/disk.ts';
 import { DualSlotFile, type SlotValue } from '../../base/io/dual-slot-file.ts';
 import { fromHex, toHex } from '../../base/text.ts';
+import type { OnProgress, Store } from '../store-interface.ts';
 import { createBlockReader } from './block-reader.ts';
 import { ChainStore, type ChainStoreDependencies } from './chain-store.ts';
 import { fileNames } from './file-names.ts';
 import { HashIndex } from './hash-index.ts';
 import { createLookups } from './lookups.ts';
-import type { OnProgress, Store } from './store.ts';
 import type { StoredChain } from './stored-chain.ts';
 
 export const emptyTip: SlotValue = { height: 0, hash: new Uint8Array(32) };

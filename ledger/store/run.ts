@@ -2,11 +2,12 @@
  * A run is a sorted list of index entries for consecutive blocks, with a filter that rules out most
  * absent keys. New runs are in memory (`MemoryRun`), older ones in files (`FileRun`).
  */
+
+import type { Damage } from '../store-interface.ts';
 import type { BlockNumber } from '../types.ts';
 import { BloomFilter } from './bloom-filter.ts';
 import { type EntryKey, findBlockOffsets } from './index-entry.ts';
 import { indexOperations } from './index-operations.ts';
-import type { Damage } from './store.ts';
 
 export const entriesPerPage = 512;
 /** A run in memory has room for this many. Sorting it blocks the event loop for about a millisecond. */

@@ -3,10 +3,10 @@
  * simulation replaces it. Callers ask only for blocks below `height`.
  */
 import type { BlockRecord } from '../block-record.ts';
+import type { Damage, PruningPoint } from '../store-interface.ts';
 import type { BlockNumber, Digest } from '../types.ts';
 import type { StoredRange } from './pruning-marks.ts';
 import type { Entry } from './segment-entry.ts';
-import type { Damage, PruningPoint } from './store.ts';
 
 /** `hash` and `timeMs`: header hash and ledger time of the newest block. */
 export type ChainEnd = { readonly height: number; readonly hash: string; readonly timeMs: number };

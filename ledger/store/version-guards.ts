@@ -9,8 +9,8 @@ import { readFile } from 'node:fs/promises';
 import { maskedCrc32c } from '../../base/crc32c.ts';
 import { type Folder, ignoreUnreadable } from '../../base/io/disk.ts';
 import { writeFileDurably } from '../../base/io/durable-write.ts';
+import type { Damage } from '../store-interface.ts';
 import { fileNames } from './file-names.ts';
-import type { Damage } from './store.ts';
 
 /** The name of the manifest in each folder: the first format that has this guard. */
 export const guardNames = { blocks: 'FORMAT-3', repaired: 'FORMAT-9' } as const;

@@ -1,5 +1,5 @@
 /** Waits for the background writes of a store. */
-import type { Store } from './store.ts';
+import type { Store } from '../store-interface.ts';
 
 /** Resolves when the blocks below `height` are durable: by default all that were appended. */
 export function whenDurable(

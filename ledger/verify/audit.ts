@@ -29,7 +29,7 @@ import type { Crypto } from '../crypto-interface.ts';
 import { isConfigEnvelope } from '../envelope.ts';
 import { isRaftConfig, verifyRaftBlock } from '../fabric/block-signatures.ts';
 import { empty, equalBytes } from '../protobuf.ts';
-import type { NewBlock } from '../store/store.ts';
+import type { NewBlock } from '../store-interface.ts';
 import { checkChannelName, checkEpoch } from './foreign-blocks.ts';
 import { type Restarted, readRestart } from './restarts.ts';
 

@@ -4,7 +4,7 @@ import { parseRawDataBlock } from '../block.ts';
 import type { ChannelConfig } from '../config/config.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { empty } from '../protobuf.ts';
-import type { NewBlock } from '../store/store.ts';
+import type { NewBlock } from '../store-interface.ts';
 import type { BlockNumber } from '../types.ts';
 import { auditNextBlock, type ChainHead } from './audit.ts';
 

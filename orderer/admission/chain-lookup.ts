@@ -3,7 +3,7 @@ import type { RejectionCode } from '../../api/formats/json-types.ts';
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import type { Place } from '../../ledger/types.ts';
 
 /** The chain, as far as results depend on it. */

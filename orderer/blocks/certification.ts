@@ -11,7 +11,7 @@
 import { strict as assert } from 'node:assert';
 import { encodeBlockPrefix, encodeBlockSuffix } from '../../ledger/block.ts';
 import { certificateMetadata } from '../../ledger/certificate.ts';
-import type { NewBlock } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store-interface.ts';
 import type { Assembly, Reference, ReplicaId, Sequence } from '../consensus/types.ts';
 import type { Services } from '../services/services.ts';
 import type { DecidedBlock } from './assembler.ts';

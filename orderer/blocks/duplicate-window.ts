@@ -7,7 +7,7 @@
 import { toHex } from '../../base/text.ts';
 import { readEnvelopeIds } from '../../ledger/bulk/block-data-reader.ts';
 import type { BulkOperations, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import { ByteWriter, readU32 } from '../encoding/bytes.ts';
 import type { RememberedIds, Services } from '../services/services.ts';
 

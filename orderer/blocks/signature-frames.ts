@@ -11,7 +11,7 @@ import { headerDer, parseBlock } from '../../ledger/block.ts';
 import { isSignerHeader, parseCertificate, type SignerName } from '../../ledger/certificate.ts';
 import { nonceBytes, nonceOf } from '../../ledger/epoch-nonce.ts';
 import { empty } from '../../ledger/protobuf.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 

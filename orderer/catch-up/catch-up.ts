@@ -6,7 +6,7 @@
  * - request-throttle.ts limits the answers to other orderers' requests
  */
 
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import type { CheckpointCertificate, ReplicaId, Sequence } from '../consensus/types.ts';
 import { ByteReader, toHex } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';

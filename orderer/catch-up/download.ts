@@ -8,7 +8,7 @@
  */
 
 import { parseBlockHeader } from '../../ledger/block.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 import { type Piece, Pieces } from './pieces.ts';
 import { lateTicks, SourceRecord } from './source-record.ts';

@@ -1,6 +1,6 @@
 /** How a download verifies blocks and appends them to the ledger of a running channel. */
 import { blockBytesLimit } from '../../ledger/config/limits.ts';
-import type { NewBlock } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { Services } from '../services/services.ts';
 import { appendRun } from '../verification/received-blocks.ts';

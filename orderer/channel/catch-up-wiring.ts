@@ -1,6 +1,6 @@
 /** Connects `catch-up/` to the stages of a channel, which continue from the state that it fetches. */
 
-import type { NewBlock } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store-interface.ts';
 import type { Admission } from '../admission/admission.ts';
 import type { OwnBatches } from '../admission/own-batches.ts';
 import type { BlocksStage } from '../blocks/blocks.ts';

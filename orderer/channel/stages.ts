@@ -46,7 +46,7 @@
  * If the key is in a device, steps 7 and 15 end in a later turn (`signing/signing-queue.ts`).
  */
 
-import type { NewBlock } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store-interface.ts';
 import { validateUpdate } from '../../ledger/updates/update.ts';
 import { Admission } from '../admission/admission.ts';
 import { CarrierWatch } from '../admission/carrier-watch.ts';

@@ -4,7 +4,7 @@
  * for a reader.
  */
 import { parseBlock } from '../../ledger/block.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 
 export class DeliverService {
   readonly #store: Store;

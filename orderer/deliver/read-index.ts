@@ -11,7 +11,7 @@
  * orderers suffice. In `hybrid` with 2f + 1 orderers all are needed, because a certificate may have a single
  * correct signer.
  */
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import type { ConsensusStatus, PeerStatus } from '../consensus/status.ts';
 import type { ReplicaId, Sequence } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';

@@ -11,7 +11,7 @@ import { parseCertificate } from '../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import type { NewBlock, Store } from '../../ledger/store-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 
 export class ConfigHistory {

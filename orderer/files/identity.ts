@@ -4,7 +4,7 @@ import { attempt } from '../../base/attempt.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { fastestSigner } from '../../ledger/crypto/sodium.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
-import type { Damage } from '../../ledger/store/store.ts';
+import type { Damage } from '../../ledger/store-interface.ts';
 import { FileError } from './stored-file.ts';
 import { readTextFile } from './text-file.ts';
 

@@ -14,7 +14,7 @@ import type { ClientList } from '../../api/access/client-list.ts';
 import type { WarningJson } from '../../api/formats/json-types.ts';
 import type { Check, LocalStatus } from '../../api/port.ts';
 import { attempt } from '../../base/attempt.ts';
-import type { Damage } from '../../ledger/store/store.ts';
+import type { Damage } from '../../ledger/store-interface.ts';
 import { LiveFiles } from '../files/live-files.ts';
 import type { Log } from '../observability/log.ts';
 import type { HostSettings } from '../settings/host-settings.ts';

@@ -17,7 +17,7 @@ import {
 import { parseBlock } from '../../ledger/block.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { headerViews, parseEnvelope } from '../../ledger/envelope.ts';
-import type { PruningPoint, Store } from '../../ledger/store/store.ts';
+import type { PruningPoint, Store } from '../../ledger/store-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 
 const blocksPerRead = 256;

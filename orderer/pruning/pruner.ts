@@ -16,7 +16,7 @@
 import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
-import type { PruningPoint } from '../../ledger/store/store.ts';
+import type { PruningPoint } from '../../ledger/store-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { TransparencyLog } from '../../proofs/log/transparency-log.ts';
 import { findBlockBeforeWindow } from '../blocks/duplicate-window.ts';

@@ -4,7 +4,7 @@ import { strict as assert } from 'node:assert';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import type { LogServices } from '../../proofs/log/services.ts';
 import type { ChannelDependencies, NodeOptions } from '../channel/dependencies.ts';
 import type { ReplicaId } from '../consensus/types.ts';

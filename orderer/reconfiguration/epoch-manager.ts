@@ -5,7 +5,7 @@
  */
 
 import { strict as assert } from 'node:assert';
-import type { NewBlock } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { TransparencyLog } from '../../proofs/log/transparency-log.ts';
 import { Channel } from '../channel/channel.ts';

@@ -24,7 +24,7 @@ import { toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import type { NewBlock } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store-interface.ts';
 import type { Channel } from '../channel/channel.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';
 import { type Anchor, AnchorSearch, readHeaders } from './anchor-search.ts';

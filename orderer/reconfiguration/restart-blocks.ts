@@ -4,8 +4,8 @@
  */
 import { headerHash, parseBlock, parseRawDataBlock } from '../../ledger/block.ts';
 import { isOperatorRestart } from '../../ledger/config/operator-restart.ts';
-import type { NewBlock } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
+import type { NewBlock } from '../../ledger/store-interface.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { Services } from '../services/services.ts';
 import { appendRun } from '../verification/received-blocks.ts';

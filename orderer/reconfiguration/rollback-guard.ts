@@ -14,7 +14,7 @@ import {
 import { type ChannelConfig, isOwnBlock } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { concat } from '../../ledger/protobuf.ts';
-import type { NewBlock } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store-interface.ts';
 import type { Channel } from '../channel/channel.ts';
 import { versionGateOf } from '../encoding/protocol-versions.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';

@@ -4,7 +4,7 @@
  */
 
 import { toHex } from '../../base/text.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import { type Place, unknownIndex } from '../../ledger/types.ts';
 import { validateUpdate } from '../../ledger/updates/update.ts';
 import { Assembler, type AssemblyResult } from '../blocks/assembler.ts';

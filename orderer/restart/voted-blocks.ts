@@ -14,7 +14,7 @@ import {
 } from '../../ledger/certificate.ts';
 import { epochNonce } from '../../ledger/epoch-nonce.ts';
 import { concat, empty, equalBytes } from '../../ledger/protobuf.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import type { DecidedBlock } from '../blocks/assembler.ts';
 import { ChannelState } from '../blocks/channel-state.ts';
 import { DuplicateWindow, readNewestEnvelopeIds } from '../blocks/duplicate-window.ts';

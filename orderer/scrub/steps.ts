@@ -5,7 +5,7 @@
  */
 import type { ScrubStepJson } from '../../api/formats/json-types.ts';
 import { sleep } from '../../base/waits.ts';
-import type { Damage } from '../../ledger/store/store.ts';
+import type { Damage } from '../../ledger/store-interface.ts';
 import { type CheckedChannel, channelFiles } from './channel-files.ts';
 
 export type TakeStep = (step: number) => Promise<ScrubStepJson>;

@@ -12,7 +12,7 @@ import { parseCertificate } from '../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { concat, equalBytes } from '../../ledger/protobuf.ts';
-import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import type { NewBlock, Store } from '../../ledger/store-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { type AuditedBlock, auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { isSignedForEpoch } from '../../ledger/verify/foreign-blocks.ts';

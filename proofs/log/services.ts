@@ -2,7 +2,7 @@
 import type { Folder } from '../../base/io/disk.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import type { TreeHasher } from './tree-hasher.ts';
 
 export type Timers = { nowMs(): number; after(ms: number, callback: () => void): () => void };

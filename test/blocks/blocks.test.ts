@@ -3,7 +3,7 @@ import { encodeBlock } from '../../ledger/block.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import type { BlockReadResult, Store } from '../../ledger/store/store.ts';
+import type { BlockReadResult, Store } from '../../ledger/store-interface.ts';
 import { type BlocksPort, BlocksStage } from '../../orderer/blocks/blocks.ts';
 import { ChannelState } from '../../orderer/blocks/channel-state.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import type { NewBlock, Store } from '../../ledger/store-interface.ts';
 import { DuplicateWindow, readNewestEnvelopeIds } from '../../orderer/blocks/duplicate-window.ts';
 import { memoryStore } from '../support/memory-store.ts';
 import { namedEnvelope, nextBlock } from '../support/unsigned-chain.ts';

@@ -2,7 +2,7 @@ import t from 'tap';
 import { diskFolder } from '../../base/io/disk.ts';
 import { contentBytesMax } from '../../ledger/config/limits.ts';
 import { createStore } from '../../ledger/store/disk-store.ts';
-import type { NewBlock } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store-interface.ts';
 import { sendBlocks } from '../../orderer/catch-up/catch-up.ts';
 import {
   blocksPerResponseMax,

@@ -1,6 +1,6 @@
 /** Conformance tests for every implementation of `Store`. */
 import type { Test } from 'tap';
-import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import type { NewBlock, Store } from '../../ledger/store-interface.ts';
 import {
   envelopeIdOfName,
   makeChain,

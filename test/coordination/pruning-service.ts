@@ -5,7 +5,7 @@ import { ChainReader } from '../../coordination/chain/current-chain.ts';
 import { fetchSnapshot } from '../../coordination/chain/fetch-snapshot.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
-import type { PruningPoint, Store } from '../../ledger/store/store.ts';
+import type { PruningPoint, Store } from '../../ledger/store-interface.ts';
 import { auditNextBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { GatewayBlocks } from '../../orderer/pruning/gateway-blocks.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';

@@ -3,7 +3,7 @@ import { writeBundleHeader, writeOperation } from '../../coordination/state/oper
 import { JuteWriter } from '../../coordination/wire/jute.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
-import type { ChainStart } from '../../ledger/store/store.ts';
+import type { ChainStart } from '../../ledger/store-interface.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import { Pruner, type Retention } from '../../orderer/pruning/pruner.ts';

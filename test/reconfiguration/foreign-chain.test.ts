@@ -5,7 +5,7 @@ import t from 'tap';
 import { diskFolder } from '../../base/io/disk.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
-import type { NewBlock } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store-interface.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';

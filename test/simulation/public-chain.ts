@@ -1,5 +1,5 @@
 /** The API of an orderer, as far as the chain follower and the history check of another one read it. */
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';

@@ -6,7 +6,7 @@
 import { allocateColumns } from '../../ledger/bulk/bulk.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { isSameCounter } from '../../ledger/counters.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 import type { Channel } from '../../orderer/channel/channel.ts';
 import { codecContext, type Epoch } from '../../orderer/epoch/epoch.ts';
 import { Metrics } from '../../orderer/observability/metrics.ts';

@@ -7,7 +7,7 @@ import { DualSlotFile } from '../../base/io/dual-slot-file.ts';
 import type { SetTimer } from '../../ledger/store/chain-store.ts';
 import { fileNames } from '../../ledger/store/file-names.ts';
 import { emptyTip, openChain } from '../../ledger/store/open-chain.ts';
-import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import type { NewBlock, Store } from '../../ledger/store-interface.ts';
 import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
 import { createJournal, openJournal } from '../../orderer/journal/disk-journal.ts';
 import type { Journal, JournalRecord, JournalState } from '../../orderer/journal/journal.ts';

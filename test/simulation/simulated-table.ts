@@ -14,8 +14,8 @@ import {
   isValidSummary,
   shortIdsOf,
 } from '../../ledger/store/segment-entry.ts';
-import type { PruningPoint } from '../../ledger/store/store.ts';
 import type { StoredChain } from '../../ledger/store/stored-chain.ts';
+import type { PruningPoint } from '../../ledger/store-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 
 /** `written`: the entry before any damage, from which its record is derived. */

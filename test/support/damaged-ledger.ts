@@ -6,7 +6,7 @@ import type { Test } from 'tap';
 import { diskFolder } from '../../base/io/disk.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
-import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import type { NewBlock, Store } from '../../ledger/store-interface.ts';
 import { envelopeIdOfName } from './unsigned-chain.ts';
 
 export function openLedger(home: string): Promise<Store> {

@@ -5,7 +5,7 @@ import { Level } from 'level';
 import { diskFolder } from '../../base/io/disk.ts';
 import { DualSlotFile } from '../../base/io/dual-slot-file.ts';
 import { encodeSummary } from '../../ledger/store/segment-entry.ts';
-import type { NewBlock } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store-interface.ts';
 
 /** `repaired`: the blocks in the database of replacements. */
 export async function createEarlierLedger(

@@ -44,7 +44,7 @@ import {
 } from '../../ledger/envelope.ts';
 import { type ValidationCode, validationCodes } from '../../ledger/envelope-rule.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import type { BlockReadResult } from '../../ledger/store/store.ts';
+import type { BlockReadResult } from '../../ledger/store-interface.ts';
 import type { Place } from '../../ledger/types.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import { certifiedBlock } from './certified-block.ts';

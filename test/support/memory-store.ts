@@ -1,7 +1,7 @@
 /** A block store in memory. Tests control when blocks are durable; a crash loses the others. */
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { assertFollows, integrityError } from '../../ledger/store/block-integrity.ts';
-import type { BlockReadResult, NewBlock, Store } from '../../ledger/store/store.ts';
+import type { BlockReadResult, NewBlock, Store } from '../../ledger/store-interface.ts';
 import type { Place } from '../../ledger/types.ts';
 import { scannedRecords } from './scanned-records.ts';
 

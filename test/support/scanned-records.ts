@@ -7,7 +7,7 @@ import { describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { creatorOf } from '../../ledger/envelope.ts';
 import { empty, getBytes } from '../../ledger/protobuf.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store-interface.ts';
 
 export type ScannedRecords = Pick<ChannelPort, 'record'> &
   Pick<Store, 'records' | 'findBlockByTime' | 'findBlocksByCreator'>;

@@ -9,7 +9,7 @@ import {
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, encodeEnvelope } from '../../ledger/envelope.ts';
 import { concat, messageField } from '../../ledger/protobuf.ts';
-import type { NewBlock } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store-interface.ts';
 
 const { sha256 } = nodeCrypto;
 const text = new TextEncoder();

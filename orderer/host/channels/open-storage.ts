@@ -7,7 +7,7 @@ import { diskFolder } from '../../../base/io/disk.ts';
 import { toHex } from '../../../base/text.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
 import { openStore } from '../../../ledger/store/disk-store.ts';
-import type { OnProgress, Store } from '../../../ledger/store/store.ts';
+import type { OnProgress, Store } from '../../../ledger/store-interface.ts';
 import { readGenesis } from '../../../ledger/verify/audit.ts';
 import { EvidenceFile } from '../../evidence/evidence-file.ts';
 import { FileError } from '../../files/stored-file.ts';

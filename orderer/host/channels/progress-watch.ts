@@ -4,7 +4,7 @@
  * commands can tell a slow orderer from one that hangs.
  */
 import type { Check } from '../../../api/port.ts';
-import type { OnProgress } from '../../../ledger/store/store.ts';
+import type { OnProgress } from '../../../ledger/store-interface.ts';
 import type { Log } from '../../observability/log.ts';
 
 const intervalMs = 1_000;

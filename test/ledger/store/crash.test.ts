@@ -12,7 +12,7 @@ import { BlockFiles } from '../../../ledger/store/block-files.ts';
 import { DiskChain } from '../../../ledger/store/disk-chain.ts';
 import { fileNames } from '../../../ledger/store/file-names.ts';
 import { emptyTip, openChain } from '../../../ledger/store/open-chain.ts';
-import type { Store } from '../../../ledger/store/store.ts';
+import type { Store } from '../../../ledger/store-interface.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { VirtualDisk } from '../../simulation/virtual-disk.ts';
 import { MemoryDatabase } from '../../support/memory-database.ts';

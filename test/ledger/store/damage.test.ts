@@ -9,7 +9,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { diskFolder } from '../../../base/io/disk.ts';
 import { createStore } from '../../../ledger/store/disk-store.ts';
-import type { NewBlock } from '../../../ledger/store/store.ts';
+import type { NewBlock } from '../../../ledger/store-interface.ts';
 import { unknownIndex } from '../../../ledger/types.ts';
 import {
   changeFile,

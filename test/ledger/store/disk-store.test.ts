@@ -3,7 +3,7 @@ import t, { type Test } from 'tap';
 import { diskFolder } from '../../../base/io/disk.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { createStore, openStore } from '../../../ledger/store/disk-store.ts';
-import type { Store } from '../../../ledger/store/store.ts';
+import type { Store } from '../../../ledger/store-interface.ts';
 import { type StoreUnderTest, storeSuite } from '../../conformance/store.ts';
 import { copyLiveFolder } from '../../support/live-copy.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';

@@ -17,7 +17,7 @@ import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodeEnvelope, encodePayload, serializedIdentity } from '../../../ledger/envelope.ts';
 import { empty } from '../../../ledger/protobuf.ts';
 import { createStore, openStore } from '../../../ledger/store/disk-store.ts';
-import type { ChainStart, NewBlock, Store } from '../../../ledger/store/store.ts';
+import type { ChainStart, NewBlock, Store } from '../../../ledger/store-interface.ts';
 import { readKeys } from '../../support/damaged-ledger.ts';
 import { createEarlierLedger } from '../../support/earlier-ledger.ts';
 import {

@@ -3,8 +3,8 @@
  * gaps, and never replacing a block. Blocks are verified against their hashes when they are read; a
  * damaged one is reported and never returned.
  */
-import type { BlockRecord, CreatorName } from '../block-record.ts';
-import type { BlockNumber, Digest, Place } from '../types.ts';
+import type { BlockRecord, CreatorName } from './block-record.ts';
+import type { BlockNumber, Digest, Place } from './types.ts';
 
 /** A certified block to append. */
 export type NewBlock = {
