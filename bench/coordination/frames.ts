@@ -1,5 +1,5 @@
 /** The requests of a bench in ZooKeeper's protocol. The connection numbers them. */
-import { JuteWriter } from '../../coordination/wire/jute.ts';
+
 import {
   anyVersion,
   createFlags,
@@ -10,6 +10,7 @@ import {
   writePartHeader,
   xids,
 } from '../../coordination/wire/protocol.ts';
+import { JuteWriter } from '../../ledger/coordination/jute.ts';
 
 export const createData = (bytes: number): Buffer => Buffer.alloc(bytes, 'verbatim ');
 

@@ -1,8 +1,8 @@
 /** Fills a new service with nodes, and measures its memory and the start of another gateway. */
 
 import { Failure } from '../../cli/terminal/failure.ts';
-import { JuteReader } from '../../coordination/wire/jute.ts';
 import { opcodes, readPartHeader } from '../../coordination/wire/protocol.ts';
+import { JuteReader } from '../../ledger/coordination/jute.ts';
 import { showProgress } from '../harness/report.ts';
 import { medianOf } from '../harness/rounds.ts';
 import { residentBytes, startClock, sum } from '../harness/usage.ts';

@@ -1,10 +1,10 @@
 /** A follower without clients, through which a command of an operator reads and changes the state. */
 import { randomBytes } from 'node:crypto';
+import { JuteWriter, toBlob } from '../../ledger/coordination/jute.ts';
 import type { BundleVerdict } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
 import type { Operation } from '../state/operations.ts';
 import type { State } from '../state/state.ts';
-import { JuteWriter, toBlob } from '../wire/jute.ts';
 import { codes, type Identity, opcodes } from '../wire/protocol.ts';
 import { Follower, type FollowerOptions } from './follower.ts';
 import { OperatorError } from './operator-error.ts';

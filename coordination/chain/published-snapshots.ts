@@ -4,12 +4,12 @@
  * in which that writer announced it. So an orderer cannot replay one of an abandoned chain.
  */
 import { toHex } from '../../base/text.ts';
+import { fromBlob, JuteReader, JuteWriter, toBlob } from '../../ledger/coordination/jute.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { ChainHead } from '../../ledger/verify/audit.ts';
 import type { BlockContent } from '../state/apply.ts';
 import { parseSnapshotOperation, type SnapshotPiece } from '../state/operations.ts';
-import { fromBlob, JuteReader, JuteWriter, toBlob } from '../wire/jute.ts';
 import { type SnapshotDigests, SnapshotHash } from './snapshot-digests.ts';
 import { isListedGateway, isSnapshotSignature, magicBytes, magicPattern } from './snapshot-file.ts';
 

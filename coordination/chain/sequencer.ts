@@ -4,6 +4,7 @@
  * arrive meanwhile share the next signature and block, and one that just misses a bundle waits for two.
  */
 import { randomInt } from 'node:crypto';
+import { JuteWriter } from '../../ledger/coordination/jute.ts';
 import type { BundleVerdict } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
 import {
@@ -14,7 +15,6 @@ import {
   writeBundleHeader,
   writeOperation,
 } from '../state/operations.ts';
-import { JuteWriter } from '../wire/jute.ts';
 
 export type OnResult = (result: Result) => void;
 type Submitted = { readonly operation: Operation; readonly onResult: OnResult };

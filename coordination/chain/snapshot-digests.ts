@@ -3,7 +3,7 @@
  * of a config block, so the files of two correct gateways differ, although they have the same tree.
  */
 import { createHash } from 'node:crypto';
-import { JuteWriter } from '../wire/jute.ts';
+import { JuteWriter } from '../../ledger/coordination/jute.ts';
 
 /** Both in hex. */
 export type SnapshotDigests = {

@@ -15,6 +15,7 @@ import type { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { replaceFile } from '../../base/io/durable-write.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
@@ -24,7 +25,6 @@ import { isOrdererIdentity } from '../state/apply.ts';
 import { areDefaultLimits } from '../state/limits.ts';
 import { addNodes, decodeState, encodeState } from '../state/snapshot.ts';
 import type { State } from '../state/state.ts';
-import { JuteReader, JuteWriter } from '../wire/jute.ts';
 import { AppliedChain, type ChainPosition } from './applied-chain.ts';
 import { type SnapshotDigests, SnapshotHash } from './snapshot-digests.ts';
 

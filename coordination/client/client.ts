@@ -1,5 +1,5 @@
 /** The TypeScript client of the coordination service. It needs a gateway, not a ZooKeeper. */
-import { JuteWriter, readText } from '../wire/jute.ts';
+import { JuteWriter, readText } from '../../ledger/coordination/jute.ts';
 import { childPath, parentOf, systemPaths } from '../wire/paths.ts';
 import { type AclEntry, codes, opcodes, readAcl, type Stat } from '../wire/protocol.ts';
 import * as recipes from './recipes.ts';

@@ -1,6 +1,7 @@
 /** One connection to a gateway: the handshake, SASL, then frames. */
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
+import { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import {
   computeProofs,
   createNonce,
@@ -17,7 +18,6 @@ import {
   encodeConnectRequest,
   parseConnectResponse,
 } from '../wire/handshake.ts';
-import { JuteReader, JuteWriter } from '../wire/jute.ts';
 import { codes, opcodes } from '../wire/protocol.ts';
 import { CoordinationError, type CoordinationOptions } from './types.ts';
 

@@ -3,7 +3,7 @@
  * connection at a request above it. The client would send that request again for ever, so it asks for
  * the limit before each request that exceeds the default.
  */
-import { type JuteReader, JuteWriter } from '../wire/jute.ts';
+import { type JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import { codes, frameBytesMax, opcodes } from '../wire/protocol.ts';
 import { CoordinationError } from './types.ts';
 

@@ -1,6 +1,6 @@
 /** The requests for single nodes, and their replies. `client.ts` describes them. */
 import { requireEncodable } from '../../base/text.ts';
-import { type JuteReader, JuteWriter, readText } from '../wire/jute.ts';
+import { type JuteReader, JuteWriter, readText } from '../../ledger/coordination/jute.ts';
 import { isValidPath, parentOf } from '../wire/paths.ts';
 import {
   type AclEntry,

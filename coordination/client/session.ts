@@ -4,8 +4,8 @@
  * that each takes effect once.
  */
 import { setMaxListeners } from 'node:events';
+import { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import { type ConnectResponse, passwordBytes } from '../wire/handshake.ts';
-import { JuteReader, JuteWriter } from '../wire/jute.ts';
 import { codes, opcodes, xids } from '../wire/protocol.ts';
 import { type Address, Link, parseGatewayAddress } from './link.ts';
 import { isLarge, limitQuery, sizeError } from './request-limit.ts';

@@ -2,7 +2,7 @@
  * Lets the client wait for changes. It uses lasting watches, and only to wake up: what has changed is
  * read afterwards, so that an event that is lost with a connection does no harm.
  */
-import { JuteWriter } from '../wire/jute.ts';
+import { JuteWriter } from '../../ledger/coordination/jute.ts';
 import { parentOf } from '../wire/paths.ts';
 import { opcodes, watcherTypes, watchModes } from '../wire/protocol.ts';
 import { ClientSession, type RequestContent } from './session.ts';

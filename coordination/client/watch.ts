@@ -1,6 +1,6 @@
 /** Follows the changes of a node or a subtree: each once, in order, from any point of the past. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { JuteReader } from '../wire/jute.ts';
+import type { JuteReader } from '../../ledger/coordination/jute.ts';
 import { eventTypes, opcodes } from '../wire/protocol.ts';
 import { beginWithPath } from './requests.ts';
 import { abortable, type Subscriptions } from './subscriptions.ts';

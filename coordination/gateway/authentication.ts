@@ -3,12 +3,13 @@
  * ordered, so that all gateways check the session's writes alike. A client proves its identities again
  * on each connection.
  */
+
+import type { JuteReader } from '../../ledger/coordination/jute.ts';
 import type { Log } from '../chain/log.ts';
 import { createNonce, parseDirectives } from '../sasl/digest-md5.ts';
 import { superIdentity } from '../state/acl.ts';
 import { fitsSession } from '../state/sessions.ts';
 import { saslIdentities } from '../state/stored-acls.ts';
-import type { JuteReader } from '../wire/jute.ts';
 import { type Code, codes, type Identity, opcodes } from '../wire/protocol.ts';
 import { encodeChallenge, verifyResponse } from './digest-md5.ts';
 import { readProof } from './identities.ts';

@@ -1,8 +1,8 @@
 /** The newest changes of the tree, for watches that begin in the past. */
 
+import type { JuteWriter } from '../../ledger/coordination/jute.ts';
 import type { Change } from '../state/transaction.ts';
 import { type Node, nodeBytes } from '../state/tree.ts';
-import type { JuteWriter } from '../wire/jute.ts';
 import { isInSubtree } from '../wire/paths.ts';
 import { type Identity, permissions } from '../wire/protocol.ts';
 import { permitsClient } from './borrowed-identities.ts';

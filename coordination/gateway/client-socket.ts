@@ -1,7 +1,7 @@
 /** The socket of a client: frames in, replies and events out, each with a bound. */
 import type { Socket } from 'node:net';
+import { JuteWriter } from '../../ledger/coordination/jute.ts';
 import { FrameReader } from '../wire/frame-reader.ts';
-import { JuteWriter } from '../wire/jute.ts';
 
 /** No further requests are served while the client has this much to read. */
 const unreadBytesPause = 1 << 20;

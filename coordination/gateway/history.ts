@@ -3,11 +3,11 @@
  * `AppliedChain` applies the blocks again, from the last snapshot before them.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { JuteWriter } from '../../ledger/coordination/jute.ts';
 import type { AppliedChain } from '../chain/applied-chain.ts';
 import type { CurrentChain } from '../chain/current-chain.ts';
 import type { Follower } from '../chain/follower.ts';
 import type { Change } from '../state/transaction.ts';
-import { JuteWriter } from '../wire/jute.ts';
 import { type Code, codes } from '../wire/protocol.ts';
 import { ChangeLog, type ChangeQuery } from './change-log.ts';
 

@@ -2,11 +2,11 @@
 import { createHash } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import type { JuteReader } from '../../ledger/coordination/jute.ts';
 import { superIdentity } from '../state/acl.ts';
 import { toJavaAddress } from '../state/ipv6.ts';
 import { fitsSession } from '../state/sessions.ts';
 import { fromStored, toClientAcl } from '../state/stored-acls.ts';
-import type { JuteReader } from '../wire/jute.ts';
 import type { AclEntry, Identity } from '../wire/protocol.ts';
 import { misreadScheme } from './borrowed-identities.ts';
 import { misreadSubject, subjectSpellings } from './subject-name.ts';

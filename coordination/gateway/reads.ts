@@ -1,8 +1,9 @@
 /** The requests that a gateway answers from its own tree, without the orderers. */
+
+import { type JuteReader, type JuteWriter, writeText } from '../../ledger/coordination/jute.ts';
 import { decodeAcl, maskAcl, superIdentity } from '../state/acl.ts';
 import type { Session, State } from '../state/state.ts';
 import type { Node, Tree } from '../state/tree.ts';
-import { type JuteReader, type JuteWriter, writeText } from '../wire/jute.ts';
 import { compareText, parentOf } from '../wire/paths.ts';
 import {
   type Code,

@@ -1,6 +1,7 @@
 /** How each kind of request is scheduled: which are ordered, which wait, and which can take long. */
+
+import { JuteReader } from '../../ledger/coordination/jute.ts';
 import { dataLength, type Tree } from '../state/tree.ts';
-import { JuteReader } from '../wire/jute.ts';
 import { pathLengthMax } from '../wire/paths.ts';
 import { opcodes } from '../wire/protocol.ts';
 

@@ -3,12 +3,13 @@
  * earlier ones. A read between two writes is served while the block is applied: after the first has
  * taken effect, and before the second does.
  */
+
+import type { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import type { Follower } from '../chain/follower.ts';
 import type { Lane } from '../chain/sequencer.ts';
 import type { Result } from '../state/execute.ts';
 import { limitNewQuotas } from '../state/quota.ts';
 import { toStoredRequest } from '../state/stored-acls.ts';
-import type { JuteReader, JuteWriter } from '../wire/jute.ts';
 import { type Code, codes, hasFailedPart, type Identity, opcodes } from '../wire/protocol.ts';
 import { Authentication, type AuthenticationPort } from './authentication.ts';
 import { BorrowedIdentities } from './borrowed-identities.ts';

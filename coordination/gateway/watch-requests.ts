@@ -1,5 +1,5 @@
 /** The requests that set, find and remove watches, apart from reads. */
-import { readText } from '../wire/jute.ts';
+import { readText } from '../../ledger/coordination/jute.ts';
 import {
   codes,
   type EventType,

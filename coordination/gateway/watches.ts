@@ -1,8 +1,8 @@
 /** The watches of a gateway's clients. They are not replicated: a client sets them again elsewhere. */
 
+import { JuteWriter } from '../../ledger/coordination/jute.ts';
 import type { Change } from '../state/transaction.ts';
 import { addToIndex, removeFromIndex } from '../state/tree.ts';
-import { JuteWriter } from '../wire/jute.ts';
 import { isValidPath, parentOf, pathLengthMax } from '../wire/paths.ts';
 import { type EventType, eventTypes, permissions, xids } from '../wire/protocol.ts';
 import { permitsClient } from './borrowed-identities.ts';

@@ -1,6 +1,6 @@
 /** The checksums in ZooKeeper's files. */
 import { crc32 } from 'node:zlib';
-import { JuteWriter } from '../wire/jute.ts';
+import { JuteWriter } from '../../ledger/coordination/jute.ts';
 import type { SourceNode } from './source-tree.ts';
 
 /** `previous`: the checksum of the bytes before these. */

@@ -2,6 +2,8 @@
  * Writes the nodes of a ZooKeeper into the service, with their data, ACLs, versions and zxids. From the
  * first write to the last, the tree has a mark (`state/import-mark.ts`), and gateways do not serve it.
  */
+
+import { JuteWriter } from '../../ledger/coordination/jute.ts';
 import type { FollowerOptions } from '../chain/follower.ts';
 import { OperatorError } from '../chain/operator-error.ts';
 import { OperatorLink } from '../chain/operator-link.ts';
@@ -10,7 +12,6 @@ import { createImportMark, importMarkPath, unfinishedImportZxid } from '../state
 import type { Operation } from '../state/operations.ts';
 import { isQuotaStatistics } from '../state/quota.ts';
 import { type Node, newNode, Tree } from '../state/tree.ts';
-import { JuteWriter } from '../wire/jute.ts';
 import { configPath, isInSubtree, parentOf, quotaRoot, systemPaths } from '../wire/paths.ts';
 import { anyVersion, codes, opcodes } from '../wire/protocol.ts';
 import { checkSource, type Finding } from './check.ts';

@@ -4,6 +4,8 @@
  * replay converges nevertheless: a transaction carries the resulting values, a `create` replaces a
  * node that exists, and all later changes of that node follow in the log.
  */
+
+import type { JuteReader } from '../../ledger/coordination/jute.ts';
 import { toAclBlob } from '../state/acl.ts';
 import { toStoredAcl } from '../state/stored-acls.ts';
 import {
@@ -14,7 +16,6 @@ import {
   removeFromIndex,
   Tree,
 } from '../state/tree.ts';
-import type { JuteReader } from '../wire/jute.ts';
 import { parentOf } from '../wire/paths.ts';
 import { openAcl, readAcl } from '../wire/protocol.ts';
 

@@ -7,9 +7,9 @@
  */
 import { gunzipSync } from 'node:zlib';
 import { uncompressBlock } from '../../base/io/snappy-block.ts';
+import { JuteReader } from '../../ledger/coordination/jute.ts';
 import { openAclBlob } from '../state/acl.ts';
 import { newNode } from '../state/tree.ts';
-import { JuteReader } from '../wire/jute.ts';
 import { adler32, digestVersion } from './checksums.ts';
 import {
   missingAcl,

@@ -4,7 +4,7 @@
  *     session long · number of the request int · zxid long · time long · type int · fields of the type
  *     from 3.6 on, unless digests are off: version int · digest long
  */
-import { JuteReader, readText } from '../wire/jute.ts';
+import { JuteReader, readText } from '../../ledger/coordination/jute.ts';
 import { opcodes } from '../wire/protocol.ts';
 import { digestVersion } from './checksums.ts';
 import {

@@ -1,5 +1,5 @@
 /** Access control lists. A node has its list as a blob in the form of the protocol. */
-import { fromBlob, JuteReader, JuteWriter } from '../wire/jute.ts';
+import { fromBlob, JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import {
   type AclEntry,
   type Identity,

@@ -5,6 +5,7 @@
 import { splitBlockData } from '../../ledger/block.ts';
 import { parseConsenterMetadata } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { fromBlob, toBlob } from '../../ledger/coordination/jute.ts';
 import {
   headerTypes,
   headerViews,
@@ -12,7 +13,6 @@ import {
   parseSerializedIdentity,
 } from '../../ledger/envelope.ts';
 import type { CertifiedBlock } from '../../ledger/verify/audit.ts';
-import { fromBlob, toBlob } from '../wire/jute.ts';
 import { codes } from '../wire/protocol.ts';
 import { type Context, createReplyWriter, createResult, execute, type Result } from './execute.ts';
 import type { Limits } from './limits.ts';

@@ -1,5 +1,5 @@
 /** Executes one operation. Whatever it contains, the result is a code, and never an exception. */
-import { JuteReader, JuteWriter } from '../wire/jute.ts';
+import { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import { isValidPath, parentOf } from '../wire/paths.ts';
 import { type Code, codes, opcodes } from '../wire/protocol.ts';
 import { isSuper } from './acl.ts';

@@ -2,7 +2,7 @@
  * The limits that operators can raise. They decide the results of writes, so that they are part of the
  * state, and an operation in the chain changes them for all gateways at the same place.
  */
-import type { JuteReader, JuteWriter } from '../wire/jute.ts';
+import type { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import { frameBytesMax } from '../wire/protocol.ts';
 
 export type Limits = {

@@ -4,7 +4,7 @@
  *     "VZK1" · gateway long · number long · height long · clock long · operations
  *     operation: length int · kind byte · session long · fields of its kind
  */
-import { JuteReader, type JuteWriter } from '../wire/jute.ts';
+import { JuteReader, type JuteWriter } from '../../ledger/coordination/jute.ts';
 import { type Identity, readIdentity, writeIdentity } from '../wire/protocol.ts';
 import { type Limits, readLimits, writeLimits } from './limits.ts';
 import { type Node, readNode, writeNode } from './tree.ts';

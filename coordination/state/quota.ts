@@ -3,7 +3,7 @@
  * /zookeeper/quota/p/zookeeper_limits, and the service counts in zookeeper_stats beside it. Both have
  * texts such as `count=5,bytes=-1=;countHardLimit=9`.
  */
-import { JuteReader, toBuffer } from '../wire/jute.ts';
+import { JuteReader, toBuffer } from '../../ledger/coordination/jute.ts';
 import { isInSubtree, parentOf, quotaRoot } from '../wire/paths.ts';
 import { opcodes } from '../wire/protocol.ts';
 import { copyNode, dataLength, type Node, type Tree } from './tree.ts';

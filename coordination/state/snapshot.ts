@@ -1,5 +1,5 @@
 /** The state as chunks of bytes. Equal states have equal chunks. */
-import { JuteReader, JuteWriter } from '../wire/jute.ts';
+import { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import { type Code, readIdentity, writeIdentity } from '../wire/protocol.ts';
 import { areDefaultLimits, readLimits, writeLimits } from './limits.ts';
 import { addSession, keepReply } from './sessions.ts';

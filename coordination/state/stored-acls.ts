@@ -4,7 +4,7 @@
  * tree have `sasl:kafka` as the ID `=sasl:kafka` of the scheme `x509`, and `ip:::1` as `=ip:::1`. No
  * certificate has such a subject, because a subject begins with the name of an attribute.
  */
-import { JuteReader, JuteWriter, toBuffer } from '../wire/jute.ts';
+import { JuteReader, JuteWriter, toBuffer } from '../../ledger/coordination/jute.ts';
 import {
   type AclEntry,
   type Identity,

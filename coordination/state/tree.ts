@@ -3,7 +3,7 @@
  * but replaced. So a list of all nodes is a snapshot, and a failed transaction is undone by putting
  * the old ones back.
  */
-import type { JuteReader, JuteWriter } from '../wire/jute.ts';
+import type { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import { compareText, configPath, nameOf, parentOf, systemPaths } from '../wire/paths.ts';
 import { openAclBlob, readOnlyAclBlob } from './acl.ts';
 

@@ -1,5 +1,5 @@
 /** Parses the requests of clients that change the tree. */
-import type { JuteReader } from '../wire/jute.ts';
+import type { JuteReader } from '../../ledger/coordination/jute.ts';
 import { type AclEntry, createFlags, opcodes, readAcl, readPartHeader } from '../wire/protocol.ts';
 
 type Target = { readonly path: string; readonly version: number };

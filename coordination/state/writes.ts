@@ -2,7 +2,7 @@
  * Executes the requests that change the tree. The checks have ZooKeeper's order, so that a request
  * with several faults gets the same code.
  */
-import type { JuteReader, JuteWriter } from '../wire/jute.ts';
+import type { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import { isValidPath, parentOf, systemPaths } from '../wire/paths.ts';
 import {
   anyVersion,

@@ -1,5 +1,5 @@
 /** The first frame of each side of a connection: it opens a session, or continues one. */
-import { JuteReader, JuteWriter } from './jute.ts';
+import { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 
 export const passwordBytes = 16;
 

@@ -1,5 +1,5 @@
 /** The numbers and records of ZooKeeper's protocol, and the requests that gateways add to it. */
-import { type JuteReader, JuteWriter } from './jute.ts';
+import { type JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 
 /** The largest frame that ZooKeeper accepts by default (`jute.maxbuffer`). */
 export const frameBytesMax = 0xf_ffff;

@@ -9,7 +9,7 @@ import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { apiPort, apiUrl } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
-import { toBlob } from '../../coordination/wire/jute.ts';
+import { toBlob } from '../../ledger/coordination/jute.ts';
 import { type GatewayProcess, startNetwork } from '../coordination/processes.ts';
 import { connectClient } from '../coordination/service.ts';
 import { Workload } from '../coordination/workload.ts';

@@ -5,7 +5,6 @@ import t from 'tap';
 import { findZooKeeper, startZooKeeper } from '../../bench/coordination/zookeeper.ts';
 import { logIn } from '../../coordination/client/link.ts';
 import { isInIpv6Range, parseIpv6Range } from '../../coordination/state/ipv6.ts';
-import { JuteReader } from '../../coordination/wire/jute.ts';
 import {
   type AclEntry,
   codes,
@@ -13,6 +12,7 @@ import {
   readAcl,
   writeAcl,
 } from '../../coordination/wire/protocol.ts';
+import { JuteReader } from '../../ledger/coordination/jute.ts';
 import { referenceProperties, serverScript, skipReason } from './installed-zookeeper.ts';
 import { jute, RawClient } from './raw-client.ts';
 import { connectClient, startGateway } from './service.ts';

@@ -1,8 +1,8 @@
 import t from 'tap';
 import { ChangeLog, type Position } from '../../coordination/gateway/change-log.ts';
 import { newNode } from '../../coordination/state/tree.ts';
-import { JuteReader, JuteWriter } from '../../coordination/wire/jute.ts';
 import { eventTypes } from '../../coordination/wire/protocol.ts';
+import { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 
 /** The writes 1 and 2, with three changes each. */
 function createLog(): ChangeLog {

@@ -1,6 +1,5 @@
 /** Random writes of every kind for a ZooKeeper that is imported, and the tree that they result in. */
 import { digestOf } from '../../coordination/gateway/identities.ts';
-import { JuteReader, readText } from '../../coordination/wire/jute.ts';
 import { childPath, configPath } from '../../coordination/wire/paths.ts';
 import {
   type AclEntry,
@@ -11,6 +10,7 @@ import {
   type Stat,
   xids,
 } from '../../coordination/wire/protocol.ts';
+import { JuteReader, readText } from '../../ledger/coordination/jute.ts';
 import type { SeededRandom } from '../simulation/seeded-random.ts';
 import { bodyOf, type Request, request, withParts } from './comparison/request.ts';
 import { jute, RawClient } from './raw-client.ts';

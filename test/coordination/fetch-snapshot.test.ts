@@ -17,8 +17,8 @@ import {
   writeBundleHeader,
   writeOperation,
 } from '../../coordination/state/operations.ts';
-import { JuteWriter } from '../../coordination/wire/jute.ts';
 import { parseBlock } from '../../ledger/block.ts';
+import { JuteWriter } from '../../ledger/coordination/jute.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { fastestSigner } from '../../ledger/crypto/sodium.ts';
 import { headerTypes, serializedIdentity, signedEnvelope } from '../../ledger/envelope.ts';

@@ -4,7 +4,6 @@ import t from 'tap';
 import { parseJaasUsers } from '../../cli/coordination/jaas.ts';
 import { verifyResponse } from '../../coordination/gateway/digest-md5.ts';
 import { parseDirectives, zookeeperService } from '../../coordination/sasl/digest-md5.ts';
-import { JuteReader } from '../../coordination/wire/jute.ts';
 import {
   codes,
   opcodes,
@@ -12,6 +11,7 @@ import {
   readIdentity,
   writeAcl,
 } from '../../coordination/wire/protocol.ts';
+import { JuteReader } from '../../ledger/coordination/jute.ts';
 import { verbatim } from '../support/command-line.ts';
 import { createBody, jute, RawClient, type RawReply } from './raw-client.ts';
 import { connectClient, startGateway } from './service.ts';

@@ -1,8 +1,8 @@
 /** The order of replies, and what a gateway does with bad and excessive input. */
 import t from 'tap';
 import { digestOf } from '../../coordination/gateway/identities.ts';
-import { JuteReader } from '../../coordination/wire/jute.ts';
 import { codes, frameBytesMax, opcodes, xids } from '../../coordination/wire/protocol.ts';
+import { JuteReader } from '../../ledger/coordination/jute.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { until } from '../support/test-api.ts';
 import { MemoryChain } from './memory-chain.ts';

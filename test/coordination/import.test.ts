@@ -8,8 +8,8 @@ import { readZooKeeper, type ZooKeeperState } from '../../coordination/import/re
 import { toAclBlob } from '../../coordination/state/acl.ts';
 import { toStoredAcl } from '../../coordination/state/stored-acls.ts';
 import { type Node, newNode } from '../../coordination/state/tree.ts';
-import { JuteReader } from '../../coordination/wire/jute.ts';
 import { codes, opcodes } from '../../coordination/wire/protocol.ts';
+import { JuteReader } from '../../ledger/coordination/jute.ts';
 import { until } from '../support/test-api.ts';
 import { readTree } from './ensemble-writes.ts';
 import { superDigest } from './installed-zookeeper.ts';

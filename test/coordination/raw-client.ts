@@ -9,8 +9,8 @@ import {
   encodeConnectRequest,
   parseConnectResponse,
 } from '../../coordination/wire/handshake.ts';
-import { JuteReader, JuteWriter } from '../../coordination/wire/jute.ts';
 import { openAcl, writeAcl, xids } from '../../coordination/wire/protocol.ts';
+import { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 
 export type RawReply = {
   readonly xid: number;

@@ -14,7 +14,6 @@ import { limitNewQuotas } from '../../coordination/state/quota.ts';
 import { addNodes, decodeState, encodeState } from '../../coordination/state/snapshot.ts';
 import { createState, limits, type State } from '../../coordination/state/state.ts';
 import { newNode, nodeBytes } from '../../coordination/state/tree.ts';
-import { JuteReader, type JuteWriter } from '../../coordination/wire/jute.ts';
 import { isValidPath, parentOf } from '../../coordination/wire/paths.ts';
 import {
   codes,
@@ -23,6 +22,7 @@ import {
   writeEndOfParts,
   writePartHeader,
 } from '../../coordination/wire/protocol.ts';
+import { JuteReader, type JuteWriter } from '../../ledger/coordination/jute.ts';
 import { auditBlock, type CertifiedBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { MemoryChain } from './memory-chain.ts';

@@ -1,8 +1,8 @@
 import t from 'tap';
 import { FrameReader } from '../../coordination/wire/frame-reader.ts';
 import { encodeConnectRequest, parseConnectRequest } from '../../coordination/wire/handshake.ts';
-import { JuteReader, JuteWriter } from '../../coordination/wire/jute.ts';
 import { isValidPath } from '../../coordination/wire/paths.ts';
+import { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 
 t.test('jute: values are read as they were written, and each truncation is invalid', async (t) => {

@@ -1,7 +1,7 @@
 import t, { type Test } from 'tap';
 import { writeBundleHeader, writeOperation } from '../../coordination/state/operations.ts';
-import { JuteWriter } from '../../coordination/wire/jute.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
+import { JuteWriter } from '../../ledger/coordination/jute.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import type { ChainStart } from '../../ledger/store-interface.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';

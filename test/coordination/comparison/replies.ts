@@ -1,6 +1,7 @@
 /** Turns replies into texts that are equal if two servers have given the same answer. */
-import { JuteReader, readText } from '../../../coordination/wire/jute.ts';
+
 import { codes, opcodes, readAcl, readIdentity } from '../../../coordination/wire/protocol.ts';
+import { JuteReader, readText } from '../../../ledger/coordination/jute.ts';
 import type { RawReply } from '../raw-client.ts';
 
 /** The number of a session in the test, by the two halves of its ID at one server. */

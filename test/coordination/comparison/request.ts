@@ -1,6 +1,7 @@
 /** Requests as lists of fields, so that a failed test can print them. */
-import type { JuteWriter } from '../../../coordination/wire/jute.ts';
+
 import { type AclEntry, opcodes } from '../../../coordination/wire/protocol.ts';
+import type { JuteWriter } from '../../../ledger/coordination/jute.ts';
 import { jute } from '../raw-client.ts';
 
 /** A number is an int, a string a text, and an array a list. */

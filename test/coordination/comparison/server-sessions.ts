@@ -1,7 +1,7 @@
 /** The sessions of a comparison at one server. Each has a place, which it keeps when it reconnects. */
 import { encodeConnectRequest } from '../../../coordination/wire/handshake.ts';
-import { JuteReader } from '../../../coordination/wire/jute.ts';
 import { opcodes, xids } from '../../../coordination/wire/protocol.ts';
+import { JuteReader } from '../../../ledger/coordination/jute.ts';
 import { RawClient } from '../raw-client.ts';
 import { describeEventFrame, describeReply, readSessionId } from './replies.ts';
 import { bodyOf, type Request } from './request.ts';

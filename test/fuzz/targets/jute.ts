@@ -5,7 +5,6 @@ import { toStoredRequest } from '../../../coordination/state/stored-acls.ts';
 import { readParts, readWriteRequest } from '../../../coordination/state/write-requests.ts';
 import { FrameReader } from '../../../coordination/wire/frame-reader.ts';
 import { parseConnectRequest } from '../../../coordination/wire/handshake.ts';
-import { JuteReader, JuteWriter, readText } from '../../../coordination/wire/jute.ts';
 import { isValidPath } from '../../../coordination/wire/paths.ts';
 import {
   opcodes,
@@ -13,6 +12,7 @@ import {
   writeEndOfParts,
   writePartHeader,
 } from '../../../coordination/wire/protocol.ts';
+import { JuteReader, JuteWriter, readText } from '../../../ledger/coordination/jute.ts';
 import type { SeededRandom } from '../../simulation/seeded-random.ts';
 import { anyCount, inPieces, inputBytesMax, repeated } from '../inputs.ts';
 import type { Target } from '../target.ts';
