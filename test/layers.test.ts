@@ -98,7 +98,8 @@ const ofHost = [
   'rdma-binding/',
   'node:',
 ];
-const pureCoordination = ['coordination/state/', 'coordination/wire/', ...pureLedger];
+const wire = ['coordination/wire/', 'ledger/coordination/'];
+const pureCoordination = ['coordination/state/', ...wire, ...pureLedger];
 
 /** From top to bottom. Whatever a rule names, a folder may import only folders further down. */
 const layers: Readonly<Record<string, Rule>> = {
@@ -187,8 +188,7 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: [
       ...formats,
       'orderer/blocks/',
-      'coordination/chain/kept-blocks.ts',
-      'coordination/state/operations.ts',
+      'ledger/coordination/',
       'client/light/',
       'proofs/',
       'base/io/',
@@ -242,18 +242,18 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: ['ledger', 'native', 'base/io/urgent-writes.ts', 'node:'],
   },
 
-  'coordination/client/': { imports: ['coordination/sasl/', 'coordination/wire/', 'node:'] },
+  'coordination/client/': { imports: ['coordination/sasl/', ...wire, 'node:'] },
   'coordination/gateway/': {
-    imports: ['coordination/', 'base/limits/', 'base/metrics/', 'ledger/der.ts', 'node:'],
+    imports: ['coordination/', ...wire, 'base/limits/', 'base/metrics/', 'ledger/der.ts', 'node:'],
   },
-  'coordination/import/': { imports: ['coordination/', 'base/io/', 'node:'] },
+  'coordination/import/': { imports: ['coordination/', ...wire, 'base/io/', 'node:'] },
   'coordination/chain/': {
     imports: [...pureCoordination, 'base/io/', 'client/light/', 'client/http-source.ts', 'node:'],
     types: ['client/'],
   },
   'coordination/sasl/': { imports: ['node:crypto'] },
   'coordination/state/': { imports: pureCoordination },
-  'coordination/wire/': { imports: [] },
+  'coordination/wire/': { imports: ['ledger/coordination/'] },
 
   // The counter guards against a subverted orderer, so it shares no code and no package with one.
   'counter/client.ts': { imports: ['counter', 'counter/process/socket-path.ts', 'node:net'] },
@@ -296,6 +296,7 @@ const layers: Readonly<Record<string, Rule>> = {
   // Formats and verifiers, which also run in a browser.
   proofs: { imports: pureLedger },
 
+  'ledger/coordination/': { imports: [], types: pureLedger },
   'ledger/verify/': { imports: pureLedger },
   'ledger/store/': { imports: ['ledger/', 'base/io/', 'level', 'node:'] },
   'ledger/updates/': { imports: [...pureLedger, 'ledger/crypto/'] },

@@ -12,11 +12,12 @@ import { join } from 'node:path';
 import { messageOf } from '../../base/attempt.ts';
 import { isPruned } from '../../client/light/source.ts';
 import { fromBlob, toBlob } from '../../ledger/coordination/jute.ts';
+import { snapshotDistanceBytesMax } from '../../ledger/coordination/kept-blocks.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import { readBlockContent } from '../state/apply.ts';
 import type { AppliedChain } from './applied-chain.ts';
 import type { CurrentChain } from './current-chain.ts';
-import { reminderIndex, snapshotDistanceBytesMax } from './kept-blocks.ts';
+import { reminderIndex } from './kept-blocks.ts';
 import {
   isLastPiece,
   isSameSource,

@@ -8,6 +8,7 @@
  *   5. `Sequencer.onEvent`        sequencer.ts         hands the result to the caller
  */
 import { randomBytes } from 'node:crypto';
+import { bundleHeaderBytes } from '../../ledger/coordination/bundle.ts';
 import { toBlob } from '../../ledger/coordination/jute.ts';
 import { headerTypes, signedEnvelope } from '../../ledger/envelope.ts';
 import { auditNextBlock } from '../../ledger/verify/audit.ts';
@@ -16,7 +17,7 @@ import { type BundleVerdict, isOrdererIdentity } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
 import { unfinishedImportZxid } from '../state/import-mark.ts';
 import { areDefaultLimits } from '../state/limits.ts';
-import { bundleHeaderBytes, gatewayNumbers } from '../state/operations.ts';
+import { gatewayNumbers } from '../state/operations.ts';
 import type { AppliedChain } from './applied-chain.ts';
 import { ChainReader } from './current-chain.ts';
 import type { Log } from './log.ts';

@@ -1,17 +1,5 @@
-/**
- * Which blocks the orderers keep for gateways, so that a snapshot is written before it is needed.
- *
- * They keep the *remembered* blocks: the newest 2 × `window`, and `duplicateWindow` envelopes before them. With the setting
- * `hardened`, two rules make that fit both a small disk and a large tree (`orderer/pruning/gateway-blocks.ts`):
- *
- * - Of the remembered blocks before the newest complete snapshot, only those within `recentBytesOf` of the end stay.
- * - A snapshot stays whole, with the blocks after it, while one of the kept remembered blocks has a piece of it. An empty
- *   piece, the *reminder*, is enough. So a large tree need not be written again until the chain has grown by its size.
- *
- * Where the limit of a disk needs the room, only `exemptBytesOf` stay, so that reminders alone keep nothing.
- */
-import type { ChannelSettings } from '../../ledger/config/settings.ts';
-import { highestLimits } from '../state/limits.ts';
+/** Tells a gateway how soon the orderers may prune blocks that it needs, by the rules of `ledger/coordination/kept-blocks.ts`. */
+import { recentBytesOf } from '../../ledger/coordination/kept-blocks.ts';
 import type { AppliedChain } from './applied-chain.ts';
 
 /** A place in the chain. The counts are those of `AppliedChain`. */
@@ -31,20 +19,6 @@ export const positionOf = ({ head, envelopeCount, byteCount }: AppliedChain): Po
 
 export const allowsPruning = ({ head }: AppliedChain): boolean =>
   head.config.settings.pruning === 'allowed';
-
-/** Half of what a limit of the disk reserves for the newest blocks. */
-export const recentBytesOf = ({ window, blockBytesPreferred }: ChannelSettings): number =>
-  window * blockBytesPreferred;
-
-/** No piece keeps a block that is further from the end of the chain, so a faulty writer cannot keep all. */
-export const snapshotDistanceBytesMax = 4 * highestLimits.treeBytes;
-
-/**
- * How much of the end of the chain stays beyond the limit of a disk, if it has this many bytes in pieces of snapshots.
- * A tree needs about three times its size, and the factor leaves room for full blocks between the pieces.
- */
-export const exemptBytesOf = (settings: ChannelSettings, pieceBytes: number): number =>
-  2 * recentBytesOf(settings) + Math.min(32 * pieceBytes, snapshotDistanceBytesMax);
 
 /** No piece of a snapshot has this index, so that earlier versions ignore a reminder. */
 export const reminderIndex = -1;

@@ -4,12 +4,13 @@
  * in which that writer announced it. So an orderer cannot replay one of an abandoned chain.
  */
 import { toHex } from '../../base/text.ts';
+import { parseSnapshotPiece, type SnapshotPiece } from '../../ledger/coordination/bundle.ts';
 import { fromBlob, JuteReader, JuteWriter, toBlob } from '../../ledger/coordination/jute.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { ChainHead } from '../../ledger/verify/audit.ts';
 import type { BlockContent } from '../state/apply.ts';
-import { parseSnapshotOperation, type SnapshotPiece } from '../state/operations.ts';
+import { isSnapshotStart } from '../state/operations.ts';
 import { type SnapshotDigests, SnapshotHash } from './snapshot-digests.ts';
 import { isListedGateway, isSnapshotSignature, magicBytes, magicPattern } from './snapshot-file.ts';
 
@@ -42,16 +43,15 @@ export const isSameSource = (a: SnapshotSource, b: SnapshotSource): boolean =>
   a.gateway === b.gateway && a.height === b.height && a.creator === b.creator;
 
 export const hasSnapshotStart = ({ bundle }: BlockContent['bundles'][number]): boolean =>
-  bundle.operations.some((bytes) => parseSnapshotOperation(bytes)?.kind === 'snapshotStart');
+  bundle.operations.some(isSnapshotStart);
 
 export function* piecesIn(
   bundles: BlockContent['bundles'],
 ): Generator<SnapshotPiece & SnapshotSource> {
   for (const { creator, bundle } of bundles)
     for (const bytes of bundle.operations) {
-      const operation = parseSnapshotOperation(bytes);
-      if (operation?.kind === 'snapshotPiece')
-        yield { ...operation, creator, gateway: bundle.gateway };
+      const piece = parseSnapshotPiece(bytes);
+      if (piece !== undefined) yield { ...piece, creator, gateway: bundle.gateway };
     }
 }
 

@@ -9,6 +9,8 @@
  *      themselves, so that a new gateway sees the contradiction.
  *   4. Until the next one is due, they submit reminders, so that the orderers keep this one (`kept-blocks.ts`).
  */
+
+import { exemptBytesOf } from '../../ledger/coordination/kept-blocks.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import type { BlockContent } from '../state/apply.ts';
 import { snapshotPieceHeaderBytes } from '../state/operations.ts';
@@ -17,7 +19,6 @@ import {
   allowsPruning,
   chainStart,
   dueShare,
-  exemptBytesOf,
   type Position,
   positionOf,
   reminderIndex,

@@ -4,15 +4,14 @@
  * arrive meanwhile share the next signature and block, and one that just misses a bundle waits for two.
  */
 import { randomInt } from 'node:crypto';
+import { bundleHeaderBytes, writeBundleHeader } from '../../ledger/coordination/bundle.ts';
 import { JuteWriter } from '../../ledger/coordination/jute.ts';
 import type { BundleVerdict } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
 import {
-  bundleHeaderBytes,
   gatewayNumbers,
   type Operation,
   operationHeaderBytes,
-  writeBundleHeader,
   writeOperation,
 } from '../state/operations.ts';
 

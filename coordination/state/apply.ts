@@ -5,6 +5,7 @@
 import { splitBlockData } from '../../ledger/block.ts';
 import { parseConsenterMetadata } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { type Bundle, parseBundle } from '../../ledger/coordination/bundle.ts';
 import { fromBlob, toBlob } from '../../ledger/coordination/jute.ts';
 import {
   headerTypes,
@@ -16,7 +17,7 @@ import type { CertifiedBlock } from '../../ledger/verify/audit.ts';
 import { codes } from '../wire/protocol.ts';
 import { type Context, createReplyWriter, createResult, execute, type Result } from './execute.ts';
 import type { Limits } from './limits.ts';
-import { type Bundle, parseBundle, parseOperation } from './operations.ts';
+import { parseOperation } from './operations.ts';
 import { type GatewayRecord, limits, type State } from './state.ts';
 
 /** What a block has for the service. */

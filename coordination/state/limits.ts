@@ -2,7 +2,9 @@
  * The limits that operators can raise. They decide the results of writes, so that they are part of the
  * state, and an operation in the chain changes them for all gateways at the same place.
  */
+
 import type { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
+import { treeBytesMax } from '../../ledger/coordination/kept-blocks.ts';
 import { frameBytesMax } from '../wire/protocol.ts';
 
 export type Limits = {
@@ -21,9 +23,6 @@ export const defaultLimits: Limits = {
   sessions: 100_000,
   ephemeralsPerSession: 100_000,
 };
-
-/** A tree of this size has fewer than 2²⁴ nodes, which is the most that a Map holds. */
-const treeBytesMax = 2 ** 32;
 
 export const highestLimits: Limits = {
   requestBytes: 2 ** 26,

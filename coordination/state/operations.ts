@@ -1,54 +1,19 @@
-/**
- * What gateways write into the chain. A *bundle* is the data of one envelope:
- *
- *     "VZK1" · gateway long · number long · height long · clock long · operations
- *     operation: length int · kind byte · session long · fields of its kind
- */
+/** The operations that gateways write into the chain, in bundles (`ledger/coordination/bundle.ts`). */
+import {
+  readSnapshotPiece,
+  type SnapshotPiece,
+  writeSnapshotPiece,
+} from '../../ledger/coordination/bundle.ts';
 import { JuteReader, type JuteWriter } from '../../ledger/coordination/jute.ts';
 import { type Identity, readIdentity, writeIdentity } from '../wire/protocol.ts';
 import { type Limits, readLimits, writeLimits } from './limits.ts';
 import { type Node, readNode, writeNode } from './tree.ts';
-
-/** Each bundle begins with this. */
-export const bundlePrefix = Buffer.from('VZK1');
-const magic = bundlePrefix.readInt32BE();
-export const bundleHeaderBytes = 36;
 
 /**
  * Gateways that know the operation `limits` draw their numbers from this range. Those of version 0.2
  * draw lower ones.
  */
 export const gatewayNumbers = { first: 2 ** 48, end: 2 ** 49 - 1 } as const;
-
-export type BundleHeader = {
-  /** A random number that the gateway draws at its start. */
-  readonly gateway: number;
-  /** Ascending for each gateway. */
-  readonly number: number;
-  /** Number of blocks that the gateway had applied. */
-  readonly height: number;
-  /** The gateway's wall clock, ms. */
-  readonly clockMs: number;
-};
-
-export type Bundle = BundleHeader & { readonly operations: readonly Uint8Array[] };
-
-export function writeBundleHeader(writer: JuteWriter, header: BundleHeader): JuteWriter {
-  writer.int(magic).long(header.gateway).long(header.number);
-  return writer.long(header.height).long(header.clockMs);
-}
-
-/** Undefined for other data. */
-export function parseBundle(data: Uint8Array): Bundle | undefined {
-  const reader = new JuteReader(data);
-  if (reader.int() !== magic) return undefined;
-  const numbers = [reader.long(), reader.long(), reader.long(), reader.long()] as const;
-  const operations: Uint8Array[] = [];
-  while (reader.isValid && reader.remaining > 0) operations.push(reader.buffer());
-  if (!reader.isValid || !numbers.every(Number.isSafeInteger)) return undefined;
-  const [gateway, number, height, clockMs] = numbers;
-  return { gateway, number, height, clockMs, operations };
-}
 
 export type Operation = { readonly session: number } & (
   | {
@@ -84,17 +49,7 @@ export type Operation = { readonly session: number } & (
   | ({ readonly kind: 'snapshotPiece' } & SnapshotPiece)
 );
 
-/** A part of the file of a snapshot. */
-export type SnapshotPiece = {
-  /** The first block that the snapshot lacks. */
-  readonly height: number;
-  readonly index: number;
-  /** Of the snapshot, in its last piece. Empty in the others. */
-  readonly digest: Uint8Array;
-  readonly bytes: Uint8Array;
-};
-
-/** The index is the byte. */
+/** The index is the byte. `parseSnapshotPiece` knows that of a piece, too. */
 const kinds = [
   undefined,
   'connect',
@@ -142,8 +97,7 @@ export function writeOperation(writer: JuteWriter, operation: Operation): JuteWr
     case 'snapshotStart':
       break;
     case 'snapshotPiece':
-      writer.long(operation.height).int(operation.index);
-      writer.buffer(operation.digest).raw(operation.bytes);
+      writeSnapshotPiece(writer, operation);
       break;
     default:
       writer.raw(operation.bytes);
@@ -158,11 +112,9 @@ export function parseOperation(bytes: Uint8Array): Operation | undefined {
   return reader.isValid && reader.remaining === 0 ? operation : undefined;
 }
 
-/** Undefined for other operations, which are not parsed. */
-export function parseSnapshotOperation(bytes: Uint8Array): Operation | undefined {
-  const kind = kinds[bytes[0] ?? 0];
-  return kind === 'snapshotStart' || kind === 'snapshotPiece' ? parseOperation(bytes) : undefined;
-}
+/** Parses no other operation, which may be large. */
+export const isSnapshotStart = (bytes: Uint8Array): boolean =>
+  kinds[bytes[0] ?? 0] === 'snapshotStart' && parseOperation(bytes) !== undefined;
 
 function readOperation(reader: JuteReader): Operation | undefined {
   const kind = kinds[reader.byte()];
@@ -191,14 +143,7 @@ function readOperation(reader: JuteReader): Operation | undefined {
     case 'snapshotStart':
       return { kind, session };
     case 'snapshotPiece':
-      return {
-        kind,
-        session,
-        height: reader.long(),
-        index: reader.int(),
-        digest: reader.buffer(),
-        bytes: reader.rest(),
-      };
+      return { kind, session, ...readSnapshotPiece(reader) };
     default:
       return { kind, session, bytes: reader.rest() };
   }

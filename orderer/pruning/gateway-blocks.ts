@@ -1,21 +1,18 @@
 /**
- * Finds the blocks that gateways of the coordination service need, by the rules of `coordination/chain/kept-blocks.ts`.
+ * Finds the blocks that gateways of the coordination service need, by the rules of `ledger/coordination/kept-blocks.ts`.
  *
  * Nothing is verified here, because a writer's false snapshot cannot be told from a true one without the tree. But only
  * the bytes that were really written as snapshots can keep blocks beyond the limit of the disk (`selectForDiskLimit`).
  */
+
+import { parseBlock } from '../../ledger/block.ts';
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
+import { bundlePrefix, parseBundle, parseSnapshotPiece } from '../../ledger/coordination/bundle.ts';
 import {
   exemptBytesOf,
   recentBytesOf,
   snapshotDistanceBytesMax,
-} from '../../coordination/chain/kept-blocks.ts';
-import {
-  bundlePrefix,
-  parseBundle,
-  parseSnapshotOperation,
-} from '../../coordination/state/operations.ts';
-import { parseBlock } from '../../ledger/block.ts';
-import type { ChannelSettings } from '../../ledger/config/settings.ts';
+} from '../../ledger/coordination/kept-blocks.ts';
 import { headerViews, parseEnvelope } from '../../ledger/envelope.ts';
 import type { PruningPoint, Store } from '../../ledger/store-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
@@ -36,8 +33,8 @@ type Bundles = ReturnType<typeof bundlesIn>;
 
 const piecesIn = (bundles: Bundles) =>
   bundles
-    .flatMap(({ operations }) => operations.map(parseSnapshotOperation))
-    .filter((operation) => operation?.kind === 'snapshotPiece');
+    .flatMap(({ operations }) => operations.map(parseSnapshotPiece))
+    .filter((piece) => piece !== undefined);
 
 /** Reads the blocks from this one on, and returns the height up to which it has read. */
 async function readBundles(

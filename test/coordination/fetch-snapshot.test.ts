@@ -14,10 +14,10 @@ import { lastStopName } from '../../coordination/chain/snapshots.ts';
 import {
   gatewayNumbers,
   type Operation,
-  writeBundleHeader,
   writeOperation,
 } from '../../coordination/state/operations.ts';
 import { parseBlock } from '../../ledger/block.ts';
+import { writeBundleHeader } from '../../ledger/coordination/bundle.ts';
 import { JuteWriter } from '../../ledger/coordination/jute.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { fastestSigner } from '../../ledger/crypto/sodium.ts';

@@ -3,7 +3,7 @@ import { mock } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { type Lane, Sequencer } from '../../coordination/chain/sequencer.ts';
-import { parseBundle } from '../../coordination/state/operations.ts';
+import { parseBundle } from '../../ledger/coordination/bundle.ts';
 
 /** A sequencer whose last bundle was confirmed just now. Each had one write of each client. */
 async function afterBundles(clients: number, bundles = 2) {

@@ -3,13 +3,7 @@ import t from 'tap';
 import { createEnvelope } from '../../client/create-envelope.ts';
 import { apply, readBlockContent } from '../../coordination/state/apply.ts';
 import type { Result } from '../../coordination/state/execute.ts';
-import {
-  type BundleHeader,
-  type Operation,
-  parseBundle,
-  writeBundleHeader,
-  writeOperation,
-} from '../../coordination/state/operations.ts';
+import { type Operation, writeOperation } from '../../coordination/state/operations.ts';
 import { limitNewQuotas } from '../../coordination/state/quota.ts';
 import { addNodes, decodeState, encodeState } from '../../coordination/state/snapshot.ts';
 import { createState, limits, type State } from '../../coordination/state/state.ts';
@@ -22,6 +16,11 @@ import {
   writeEndOfParts,
   writePartHeader,
 } from '../../coordination/wire/protocol.ts';
+import {
+  type BundleHeader,
+  parseBundle,
+  writeBundleHeader,
+} from '../../ledger/coordination/bundle.ts';
 import { JuteReader, type JuteWriter } from '../../ledger/coordination/jute.ts';
 import { auditBlock, type CertifiedBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';

@@ -1,6 +1,7 @@
 import t, { type Test } from 'tap';
-import { writeBundleHeader, writeOperation } from '../../coordination/state/operations.ts';
+import { writeOperation } from '../../coordination/state/operations.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
+import { writeBundleHeader } from '../../ledger/coordination/bundle.ts';
 import { JuteWriter } from '../../ledger/coordination/jute.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import type { ChainStart } from '../../ledger/store-interface.ts';
