@@ -1,6 +1,6 @@
 /** `verbatim bench`: chooses the scenario that the options ask for. */
 import { Command } from 'commander';
-import { Failure } from '../cli/terminal/failure.ts';
+import { Failure } from '../base/failure.ts';
 import { describeFaultModel, exampleHelp } from '../cli/terminal/output.ts';
 import { faultModelOf } from '../ledger/fault-model.ts';
 import { describeComparison, measureComparison } from './comparison.ts';

@@ -1,7 +1,7 @@
 /** `verbatim bench report`: measures the tables of `docs/performance.md`, and prints them as Markdown. */
 import { release } from 'node:os';
 import { Command, Option } from 'commander';
-import { Failure, throwFailures } from '../cli/terminal/failure.ts';
+import { Failure, throwFailures } from '../base/failure.ts';
 import { exampleHelp } from '../cli/terminal/output.ts';
 import { host, showProgress } from './harness/report.ts';
 import { optionsOf, rejectOtherOptions } from './harness/subcommand.ts';

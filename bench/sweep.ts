@@ -2,7 +2,7 @@
 import { accessSync, constants, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { Option } from 'commander';
-import { Failure } from '../cli/terminal/failure.ts';
+import { Failure } from '../base/failure.ts';
 import { integerParser } from '../cli/terminal/output.ts';
 import { findContenders, withTurn } from './contenders.ts';
 import { sizeOption } from './harness/common-options.ts';

@@ -1,5 +1,5 @@
 /** The command `verbatim bench timeline`. `rest/timeline/` has the measurement. */
-import { Failure } from '../cli/terminal/failure.ts';
+import { Failure } from '../base/failure.ts';
 import { sizeOption } from './harness/common-options.ts';
 import { subcommand } from './harness/subcommand.ts';
 import {

@@ -3,6 +3,7 @@
  * loaded only when it is needed, because loading is most of the time that a short command takes.
  */
 import { Command, CommanderError, type CommandUnknownOpts } from 'commander';
+import { exitCodes, Failure } from '../base/failure.ts';
 import { version } from '../base/version.ts';
 import type { CommandGroups } from './commands/command-groups.ts';
 import { flushOutput } from './terminal/flush.ts';
@@ -49,7 +50,7 @@ function throwInsteadOfExit(command: CommandUnknownOpts): void {
 /** Prints the error that ended a command, and returns its exit code. */
 async function reportError(error: unknown): Promise<number> {
   if (error instanceof CommanderError && error.exitCode === 0) return 0; // the help or the version
-  const { exitCodes, Failure, fileFailure } = await import('./terminal/failure.ts');
+  const { fileFailure } = await import('./terminal/file-errors.ts');
   if (error instanceof CommanderError) return exitCodes.usage; // commander has printed the message
   const { requestFailure } = await import('./client/connection.ts');
   const failure = fileFailure(requestFailure(error));

@@ -2,7 +2,7 @@
  * `verbatim bench coordination`: measures a gateway with its orderers, and ZooKeeper in turns with
  * it under the same loads.
  */
-import { Failure } from '../../cli/terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 import { faultModelOption, integerParser } from '../../cli/terminal/output.ts';
 import {
   defaultWarmupSeconds,

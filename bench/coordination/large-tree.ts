@@ -1,6 +1,6 @@
 /** Fills a new service with nodes, and measures its memory and the start of another gateway. */
 
-import { Failure } from '../../cli/terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 import { opcodes, readPartHeader } from '../../coordination/wire/protocol.ts';
 import { JuteReader } from '../../ledger/coordination/jute.ts';
 import { showProgress } from '../harness/report.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { Socket } from 'node:net';
-import { Failure } from '../../cli/terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 import {
   encodeConnectRequest,
   parseConnectResponse,

@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { Failure } from '../../base/failure.ts';
 import {
   blockFile,
   type FabricNetwork,
@@ -11,7 +12,6 @@ import {
   ordererTlsRoot,
 } from '../../cli/fabric/home.ts';
 import { createdOrganisations, peerEnvironment } from '../../cli/fabric/peer-environment.ts';
-import { Failure } from '../../cli/terminal/failure.ts';
 import { environmentWithout, startServers, waitUntil } from '../harness/servers.ts';
 import type { TemporaryHome } from '../harness/temporary-home.ts';
 import type { GatewayPlan } from './gateway-load.ts';

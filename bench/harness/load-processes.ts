@@ -1,7 +1,7 @@
 /** Starts and controls the load processes of a benchmark. */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { Failure } from '../../cli/terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 import { type Counts, Results } from './load.ts';
 import type { Call, Reply } from './load-generator.ts';
 import { confineToOneCore } from './one-core.ts';

@@ -1,6 +1,6 @@
 /** Measures a service under load, after a warm-up. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Failure } from '../../cli/terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 import { type Counts, Results } from './load.ts';
 import { type LoadPlans, type LoadProcesses, withLoad } from './load-processes.ts';
 import { formatCount, showProgress } from './report.ts';

@@ -4,6 +4,7 @@ import { accessSync, constants, mkdirSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { Failure } from '../../base/failure.ts';
 import {
   exitReasonIn,
   type LaunchedProgram,
@@ -11,7 +12,6 @@ import {
   pidFileIn,
 } from '../../cli/machine/launch.ts';
 import { findRunningPid } from '../../cli/machine/processes.ts';
-import { Failure } from '../../cli/terminal/failure.ts';
 import type { TemporaryHome } from './temporary-home.ts';
 
 /** A service with empty storage, which is ready for clients. */

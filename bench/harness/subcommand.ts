@@ -1,6 +1,6 @@
 /** Defines the commands below `verbatim bench`. */
 import { Command, type CommandUnknownOpts } from 'commander';
-import { Failure } from '../../cli/terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 import { exampleHelp } from '../../cli/terminal/output.ts';
 import { runAndPrint, type Text } from './report.ts';
 

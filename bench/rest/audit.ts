@@ -3,10 +3,10 @@
  * certified transaction exactly once.
  */
 
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
 import { apiUrl, type Network, readGenesisFile } from '../../cli/network/home.ts';
-import { Failure } from '../../cli/terminal/failure.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';

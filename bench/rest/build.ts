@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { Failure } from '../../base/failure.ts';
 import { packageFolder } from '../../base/version.ts';
 import { type Network, openNetwork } from '../../cli/network/home.ts';
-import { Failure } from '../../cli/terminal/failure.ts';
 
 export type Build = ReturnType<typeof buildIn>;
 

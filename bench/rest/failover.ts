@@ -5,10 +5,10 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterJson } from '../../api/formats/json-types.ts';
+import { Failure } from '../../base/failure.ts';
 import { apiPort, type Network } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { readyTimeoutMs } from '../../cli/supervisor/orderer-state.ts';
-import { Failure } from '../../cli/terminal/failure.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { describeSummary, Histogram } from '../harness/histogram.ts';
 import { withLoad } from '../harness/load-processes.ts';

@@ -1,8 +1,8 @@
 /** `--fault`: one backup is down or slow, and the clients use the other orderers. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Failure } from '../../base/failure.ts';
 import { signalPid } from '../../cli/machine/processes.ts';
 import type { Network } from '../../cli/network/home.ts';
-import { Failure } from '../../cli/terminal/failure.ts';
 import type { StartedService } from '../harness/services.ts';
 import { clientOf, serverPids } from './network.ts';
 

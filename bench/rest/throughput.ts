@@ -1,7 +1,8 @@
 /** `verbatim bench`: throughput, latency, CPU time and memory of REST orderers under one load. */
+
+import { Failure } from '../../base/failure.ts';
 import type { Network } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
-import { Failure } from '../../cli/terminal/failure.ts';
 import type { Histogram } from '../harness/histogram.ts';
 import { type Measurement, measurePlans, type Timing } from '../harness/measure.ts';
 import { formatCount, type Line, showProgress, type Text } from '../harness/report.ts';

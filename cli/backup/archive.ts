@@ -12,7 +12,7 @@
  *     5 summary    before the blocks of a channel that has `summaryBytes`: a piece of its summary (stored format 18)
  */
 import { createHash } from 'node:crypto';
-import { Failure } from '../terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 
 export type ChannelEntry = {
   readonly name: string;

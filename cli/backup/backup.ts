@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { basename, isAbsolute, join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Failure } from '../../base/failure.ts';
 import { descriptorsMax } from '../../base/limits/descriptors.ts';
 import { toBase64, toHex } from '../../base/text.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
@@ -13,7 +14,6 @@ import {
 } from '../../ledger/store/ledger-reader.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { localSnapshotFolder, ordererHome } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { ArchiveWriter, type ChannelEntry, type Output } from './archive.ts';
 import { type ContentCheck, checkChain } from './chain-check.ts';

@@ -4,12 +4,13 @@
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
 import { introductionFile } from '../../orderer/files/introduction.ts';
 import { fabricHome, findFabricNetwork, ordererFolder } from '../fabric/home.ts';
 import { unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
 import { findNetwork, networkHome, ordererHome, ownCardFile } from '../network/home.ts';
-import { Failure, readingSettings } from '../terminal/failure.ts';
+import { readingSettings } from '../terminal/file-errors.ts';
 import type { Contents } from './archive.ts';
 
 export type OrdererLocation = {

@@ -6,6 +6,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { cp, mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { diskFolder } from '../../base/io/disk.ts';
 import { ShortWriteError } from '../../base/io/urgent-writes.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
@@ -20,7 +21,6 @@ import { pidFileIn } from '../machine/launch.ts';
 import { findRunningPid } from '../machine/processes.ts';
 import { unfinishedPrefix } from '../machine/unfinished-command.ts';
 import { channelFile } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import type { ArchiveReader, ChannelEntry, Contents } from './archive.ts';
 import { checkChain } from './chain-check.ts';

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -11,7 +12,6 @@ import { UnfinishedCommand, unfinishedPrefix } from '../machine/unfinished-comma
 import { unitHome } from '../machine/unit.ts';
 import { volumeEntry } from '../machine/volume-root.ts';
 import { channelFile, serverHome } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import type { ChannelEntry, Contents } from './archive.ts';
 import {
   defaultNetworkHome,

@@ -1,6 +1,7 @@
 /** Finds the orderers that a command of the administrator changes, and what they report. */
 import { existsSync } from 'node:fs';
 import type { InstallationJson } from '../../api/formats/json-types.ts';
+import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { SurveyOptions } from '../client/chain-survey.ts';
 import { channelInUrls, networkUrls } from '../client/connection.ts';
@@ -19,7 +20,6 @@ import {
   ownCardFile,
 } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
-import { Failure } from '../terminal/failure.ts';
 import { type ChannelAccess, fetchConfig } from './config-change.ts';
 
 export type Administration = ChannelAccess & {

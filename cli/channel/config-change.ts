@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Failure } from '../../base/failure.ts';
 import { Client } from '../../client/client.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
 import { ProblemError } from '../../client/request.ts';
@@ -21,7 +22,6 @@ import { trustedBytes } from '../client/anchors.ts';
 import { type ChainSurvey, confirmChain, type SurveyOptions } from '../client/chain-survey.ts';
 import { fetchChain } from '../network/health.ts';
 import { recordNewestConfig } from '../network/newest-config.ts';
-import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { requireQuorum } from './quorum-check.ts';
 import { restVoters } from './rest-voters.ts';

@@ -1,6 +1,7 @@
 /** Sets `ledger.keepGigabytes` at the orderers, and gives all channels the settings with which that limit holds. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
@@ -20,7 +21,6 @@ import { listOrdererFolders } from '../machine/unit.ts';
 import { findAddedChannels } from '../network/home.ts';
 import { prepareSettings } from '../network/orderer-settings.ts';
 import { restRemedy } from '../network/recommended-settings.ts';
-import { Failure } from '../terminal/failure.ts';
 import type { Administration } from './administration.ts';
 
 /** A limit, and how many channels share it. */

@@ -3,6 +3,8 @@
  * orderer that does not know the model, or has another counter than the config lists, cannot vote afterwards. If the
  * others are no quorum, the channel cannot even order the update that would undo the change.
  */
+
+import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import {
   describeTolerance,
@@ -10,7 +12,6 @@ import {
   type FaultModelName,
 } from '../../ledger/fault-model.ts';
 import { requireVersions, type VersionReport } from '../network/versions.ts';
-import { Failure } from '../terminal/failure.ts';
 import {
   type CounterHolder,
   type CounterSource,

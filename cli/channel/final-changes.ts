@@ -1,6 +1,7 @@
 /** Tells the administrator of changes to a channel that cannot be undone, and asks on a terminal. */
+
+import { Failure } from '../../base/failure.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
-import { Failure } from '../terminal/failure.ts';
 import { askYesOrNo } from '../terminal/question.ts';
 
 /** One sentence for each such change. */

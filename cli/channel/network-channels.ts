@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { ChannelJson } from '../../api/formats/json-types.ts';
+import { exitCodes, Failure, throwFailures } from '../../base/failure.ts';
 import { ProblemError } from '../../client/request.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
@@ -29,7 +30,6 @@ import {
   requireVersions,
 } from '../network/versions.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
-import { exitCodes, Failure, throwFailures } from '../terminal/failure.ts';
 import { accessTo, type Survey } from './administration.ts';
 import { fetchConfig, requireOwner } from './config-change.ts';
 import { type NamedCounters, withNamedCounters, withRunningCounters } from './counters.ts';

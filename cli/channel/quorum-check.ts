@@ -1,6 +1,7 @@
 /** Checks that a quorum votes on a change of a channel config, and that one will vote after it, for both kinds of network. */
+
+import { Failure } from '../../base/failure.ts';
 import type { FaultModel } from '../../ledger/fault-model.ts';
-import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 
 export type VoterCount = {

@@ -1,5 +1,6 @@
 /** The writers of a channel: their description, and the changes of their list. */
 import { existsSync } from 'node:fs';
+import { Failure } from '../../base/failure.ts';
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
@@ -11,7 +12,6 @@ import type { ConfigChange } from '../../ledger/updates/update.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { listedWriters } from '../network/create-network.ts';
 import { keyFile, networkHome } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 
 export type Writer = Creator & {
   /** The consenter that has this key; null for a client. */

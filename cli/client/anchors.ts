@@ -4,7 +4,9 @@ import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { armoredBytesMax, hasArmor } from '../../base/armor.ts';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { replaceFile, withEnding } from '../../base/io/durable-write.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import {
   configsUpTo,
   descendsFrom,
@@ -23,8 +25,6 @@ import {
 import { readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { findInstalledConfig } from '../machine/orderer-folder.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 
 export const ownAnchorFile = (home: string, channel: string): string =>
   withEnding(`${join(home, 'anchors')}/${encodeURIComponent(channel)}`, '.anchor');

@@ -1,6 +1,7 @@
 /** Reads and verifies a chain, from a folder or from orderers, for `verbatim verify chain`. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { configAt, configsUpTo, descendsFrom } from '../../client/light/configs.ts';
 import { isPruned } from '../../client/light/source.ts';
@@ -16,7 +17,6 @@ import { type Restarted, restartsOf } from '../../ledger/verify/restarts.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { utf16Encoding } from '../../orderer/files/text-file.ts';
 import { toVerdict } from '../../proofs/text-format.ts';
-import { Failure } from '../terminal/failure.ts';
 import { type ChainSurvey, surveyChain, warnUnconfirmed, widenSurvey } from './chain-survey.ts';
 import { ordererUrls, parseUrl } from './connection.ts';
 

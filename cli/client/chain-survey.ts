@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { chain as chainSchema } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';
 import { httpSource, systemRuntime } from '../../client/http-source.ts';
@@ -28,7 +29,6 @@ import { commonReason } from '../../ledger/verify/rejection.ts';
 import { fetchJson, requestTimeoutMs } from '../network/health.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
 import { watchStarts } from '../network/starting-orderers.ts';
-import { Failure } from '../terminal/failure.ts';
 import {
   advanceOwnAnchor,
   findOwnAnchor,

@@ -4,6 +4,7 @@
 import { existsSync } from 'node:fs';
 import { type CommandUnknownOpts, Option } from 'commander';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { AbandonedBlockError } from '../../client/abandoned-blocks.ts';
 import { Client } from '../../client/client.ts';
 import {
@@ -32,7 +33,7 @@ import {
   networkFile,
   networkHome,
 } from '../network/home.ts';
-import { errorCode, Failure } from '../terminal/failure.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 import { printRestart } from '../terminal/output.ts';
 import { findOwnAnchor, readAnchorFile, trustedBytes } from './anchors.ts';
 

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import type { KeyIdentity } from '../../api/formats/key-certificate.ts';
 import { AddressGuard } from '../../base/address-guard.ts';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import type { Credentials } from '../../client/credentials.ts';
 import {
   type AnyCredentials,
@@ -43,7 +44,6 @@ import {
   ordererHome,
   tokenFile,
 } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { channelInUrls, networkUrls } from './connection.ts';
 
 /** The files that count if the environment has no credentials. */

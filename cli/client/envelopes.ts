@@ -4,11 +4,12 @@
 import { accessSync, constants, createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Failure } from '../../base/failure.ts';
 import { createEnvelope, type EnvelopeOptions } from '../../client/create-envelope.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { defaultMsp } from '../network/card-file.ts';
 import { findNetwork, keyFile, networkHome } from '../network/home.ts';
-import { Failure, readingSettings } from '../terminal/failure.ts';
+import { readingSettings } from '../terminal/file-errors.ts';
 import { findOwnAnchor } from './anchors.ts';
 import { channelInUrls } from './connection.ts';
 import { isBlank, readLines } from './lines.ts';

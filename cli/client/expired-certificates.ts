@@ -5,7 +5,7 @@ import { connect, type DetailedPeerCertificate } from 'node:tls';
 import { attempt } from '../../base/attempt.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { fetchCluster, requestTimeoutMs } from '../network/health.ts';
-import { errorCode } from '../terminal/failure.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 import { readCredentials } from './credentials.ts';
 
 const chainLengthMax = 8;

@@ -4,7 +4,7 @@
  */
 import { statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Failure } from '../terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 import { type FollowedPosition, positionBefore } from './followed-position.ts';
 import { isJson, splitLines } from './lines.ts';
 import { type Extent, hashedBytes, LogFile } from './log-file.ts';

@@ -1,8 +1,8 @@
 /** The file in which `verbatim submit --position` keeps how far it has come in a log file. */
 import { existsSync, readFileSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { Failure } from '../terminal/failure.ts';
 import type { Extent } from './log-file.ts';
 import { timeAfterRotations } from './rotated-files.ts';
 

@@ -2,13 +2,13 @@
 import { randomBytes } from 'node:crypto';
 import type { InstallationJson } from '../../api/formats/json-types.ts';
 import { installation as installationSchema } from '../../api/formats/json-types.ts';
+import { Failure } from '../../base/failure.ts';
 import { ProblemError } from '../../client/request.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { keyProofMessage } from '../../ledger/key-proof.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { fetchChain, fetchJson } from '../network/health.ts';
-import { Failure } from '../terminal/failure.ts';
 import type { Responder } from './responders.ts';
 
 export type Report =

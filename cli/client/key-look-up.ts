@@ -1,12 +1,12 @@
 /** Lets a command that reads a transaction take its idempotency key in place of its ID. */
 import { type CommandUnknownOpts, InvalidArgumentError, Option } from 'commander';
 import { normalisePem } from '../../api/formats/idempotency-keys.ts';
+import { Failure } from '../../base/failure.ts';
 import type { KeyQuery } from '../../client/prover.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { defaultMsp } from '../network/card-file.ts';
 import { keyFile, networkHome } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { integerParser } from '../terminal/output.ts';
 import { findProblem, readTrustedGenesis } from './connection.ts';
 import { loadMspIdentity } from './envelopes.ts';

@@ -3,8 +3,8 @@
  * if its bytes show that it is not what its author has seen as one line.
  */
 import { succeeds } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { utf16Encoding } from '../../orderer/files/text-file.ts';
-import { Failure } from '../terminal/failure.ts';
 import { describePacked } from './file-kinds.ts';
 
 /** Maximum size of one line: no orderer accepts a larger request. */

@@ -8,9 +8,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { errorCode, Failure } from '../terminal/failure.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 import { checkEncoding, lineBytesMax, lineFeed } from './lines.ts';
 
 /** Identifies the bytes of a file from `start` up to `end`, by the hashes of their beginning and of their end. */

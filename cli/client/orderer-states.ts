@@ -1,13 +1,13 @@
 /** The state of each orderer as it reports it itself, beside the config that the light client has found. */
 import type { ClusterJson, HealthJson, MemberJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { expiryRemedy } from '../../orderer/host/certificate-expiry.ts';
 import { fetchCluster, fetchHealth, fetchJson, notReadyReasons } from '../network/health.ts';
 import { apiUrl, findNetwork, inChannelOf, networkHome } from '../network/home.ts';
 import type { Providers } from '../supervisor/orderer-state.ts';
-import { Failure } from '../terminal/failure.ts';
 import { type ChainSurvey, surveyGiven, widenSurvey } from './chain-survey.ts';
 import { findExpiredCertificate } from './expired-certificates.ts';
 import { findResponders, type Responder, urlsOf } from './responders.ts';

@@ -1,8 +1,8 @@
 /** The file in which `verbatim tail --position` keeps the last block that it has printed. */
 import { existsSync, readFileSync } from 'node:fs';
 import { formatPosition, type KnownBlock, parsePosition } from '../../api/formats/positions.ts';
+import { Failure } from '../../base/failure.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { Failure } from '../terminal/failure.ts';
 
 export class PositionFile {
   readonly #path: string;

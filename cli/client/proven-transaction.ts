@@ -2,6 +2,7 @@
 import { readContent } from '../../api/formats/envelope-content.ts';
 import type { CreatorJson } from '../../api/formats/json-types.ts';
 import { formatTime } from '../../api/rest/text.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toBase64, toHex } from '../../base/text.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -13,7 +14,6 @@ import {
 } from '../../ledger/envelope.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { parsePublicKey } from '../../ledger/public-key.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 
 export type ProvenTransaction = {
   readonly envelope: Uint8Array;

@@ -1,9 +1,9 @@
 /** Reads the files that people give to `verbatim verify`, and reports why one is rejected. */
 import { attempt } from '../../base/attempt.ts';
 import { findJson } from '../../base/mailed-text.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { type Rejected, Rejection } from '../../ledger/verify/rejection.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { describeRejected, verificationFailure } from './block-source.ts';
 import { openInput } from './envelopes.ts';
 import { describeMisfit, withArticle } from './file-kinds.ts';

@@ -1,10 +1,10 @@
 /** The output of `verbatim status`: a table of the orderers, and sentences about what needs attention. */
 
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { memberOf } from '../../ledger/config/consortium.ts';
 import { expiryRemedy, expiryWarningMs } from '../../orderer/host/certificate-expiry.ts';
 import { describeProviders } from '../supervisor/orderer-state.ts';
 import { describeFaultModel } from '../terminal/output.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { describeSentToken } from './credentials.ts';
 import type { NetworkStatus, OrdererStatus } from './orderer-states.ts';
 import {

@@ -4,10 +4,10 @@
  */
 import { accessSync, constants, existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { exitCodes, Failure } from '../../base/failure.ts';
 import type { Client } from '../../client/client.ts';
 import { isRejectionStatus } from '../../client/request.ts';
 import { retryPauseMs } from '../../client/retry-pause.ts';
-import { exitCodes, Failure } from '../terminal/failure.ts';
 import { describeInput, type Input, type SignData } from './envelopes.ts';
 import { FollowedFile, type Line, pollMs } from './followed-file.ts';
 import {

@@ -4,12 +4,12 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TransactionStage } from '../../api/formats/json-types.ts';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import type { Client } from '../../client/client.ts';
 import { hasUnknownOutcome } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
-import { Failure } from '../terminal/failure.ts';
 import { findProblem, ordererUrls, requestFailure } from './connection.ts';
 import { describeInput, groupEnvelopes, type Input, type SignData } from './envelopes.ts';
 import { openClient } from './readers.ts';

@@ -3,6 +3,7 @@
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { administer, surveyNetwork } from '../channel/administration.ts';
 import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
@@ -10,7 +11,6 @@ import { recordAddresses, setAddresses } from '../members/addresses.ts';
 import { publishAddresses } from '../members/publish-addresses.ts';
 import { findNetwork, networkHome, openNetwork } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, parseOrdererId } from '../terminal/output.ts';
 import { changeCommand } from './change-command.ts';
 

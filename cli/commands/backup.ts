@@ -3,6 +3,7 @@ import { createReadStream, existsSync, rmSync, statSync } from 'node:fs';
 import { open, realpath, rename } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
 import { Command, Option } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import { syncEntry, syncFile } from '../../base/io/durable-folder.ts';
 import { nameUnfinished, removeUnfinished } from '../../base/io/durable-write.ts';
 import { introductionFile } from '../../orderer/files/introduction.ts';
@@ -15,7 +16,6 @@ import type { Gap } from '../backup/tree-check.ts';
 import { asOwner } from '../machine/orderer-folder.ts';
 import { withLock } from '../machine/processes.ts';
 import { unitHome } from '../machine/unit.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, parseOrdererId } from '../terminal/output.ts';
 
 const homeOption = () =>

@@ -1,6 +1,7 @@
 /** `verbatim network channels add | list | remove`: further channels on the orderers of a network. */
 import { existsSync } from 'node:fs';
 import { Command } from 'commander';
+import { Failure, throwFailures } from '../../base/failure.ts';
 import { witnessedNumber } from '../../client/light/witnesses.ts';
 import { administer, openAdministration, surveyNetwork } from '../channel/administration.ts';
 import { describeUnfitLimit, findLimit } from '../channel/disk-limit.ts';
@@ -15,7 +16,6 @@ import { requireChannelName } from '../network/channels.ts';
 import { channelFile, genesisFile } from '../network/home.ts';
 import { describeMissingSettings, restRemedy } from '../network/recommended-settings.ts';
 import { listInstances } from '../restart/rest-block.ts';
-import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   countersOption,
   exampleHelp,

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { anyoneName, type ClientEntry, keyNamePrefix } from '../../api/access/client-list.ts';
 import { type Role, roles } from '../../api/access/roles.ts';
+import { exitCodes, Failure } from '../../base/failure.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { withLock } from '../machine/processes.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
@@ -19,7 +20,6 @@ import {
 import { type Access, clientsFile, tokenFile } from '../network/home.ts';
 import { renewToken } from '../network/token-renewal.ts';
 import { requireDestination } from '../ssh/connection.ts';
-import { exitCodes, Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 
 export type ClientsNetwork = {

@@ -1,10 +1,10 @@
 /** `verbatim seed` and `verbatim probe`: prepare and check the orderer of a container. */
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { probe } from '../machine/probe.ts';
 import { formatCard } from '../network/card-file.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { type SeedResult, seedOrderer } from '../volume/seed.ts';
 import { seedCard } from '../volume/seed-card.ts';

@@ -2,6 +2,7 @@
 import { statSync } from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { askCounter } from '../../counter/client.ts';
 import type { CounterMember } from '../../counter/interface.ts';
 import { isChannelName } from '../../counter/messages.ts';
@@ -13,7 +14,7 @@ import {
 } from '../../counter/process/folder.ts';
 import { runInForeground } from '../machine/dependent-program.ts';
 import { counterProgram } from '../machine/launch.ts';
-import { Failure, fileFailure } from '../terminal/failure.ts';
+import { fileFailure } from '../terminal/file-errors.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { seedCounter, seedOwnCounter } from '../volume/seed-counter.ts';
 import { recordsAt } from '../volume/seed-records.ts';

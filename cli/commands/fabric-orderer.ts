@@ -1,6 +1,7 @@
 /** `verbatim fabric orderer …`: changes the orderers of a channel while they run. */
 import { readFileSync } from 'node:fs';
 import { Argument, Command, Option } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { faultModelNames } from '../../ledger/fault-model.ts';
 import { findConsenter } from '../channel/administration.ts';
@@ -38,7 +39,6 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { withLock } from '../machine/processes.ts';
-import { Failure } from '../terminal/failure.ts';
 import {
   countersOption,
   describeFaultModel,

@@ -1,6 +1,7 @@
 /** `verbatim fabric network restart`: continues channels whose orderers were restored or moved. */
 import { join } from 'node:path';
 import { Command } from 'commander';
+import { Failure, throwFailures } from '../../base/failure.ts';
 import {
   administratorFolder,
   channelFolder,
@@ -26,7 +27,6 @@ import { withLock } from '../machine/processes.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { acceptLossOption, toAcceptedLosses } from '../restart/losses.ts';
-import { Failure, throwFailures } from '../terminal/failure.ts';
 import { countersOption, exampleHelp, type FlagsOf } from '../terminal/output.ts';
 import { askYesOrNo } from '../terminal/question.ts';
 

@@ -1,5 +1,6 @@
 /** `verbatim fabric …`: orderers for the peers and clients of Hyperledger Fabric. */
 import { Command, Option } from 'commander';
+import { Failure, throwFailures } from '../../base/failure.ts';
 import { describeCounterUsers } from '../client/status-report.ts';
 import { counterAdvice } from '../fabric/counters.ts';
 import { changeOwnSettings, createFabricNetwork } from '../fabric/create-network.ts';
@@ -38,7 +39,6 @@ import { createOwnClients } from '../network/clients.ts';
 import { networkBasePort, type Provider } from '../network/home.ts';
 import { fabricRemedy, missingSettingNotes } from '../network/recommended-settings.ts';
 import { findRefusalOfKeys } from '../network/token-renewal.ts';
-import { Failure, throwFailures } from '../terminal/failure.ts';
 import { otherTerminalLines } from '../terminal/other-terminal.ts';
 import {
   describeFaultModel,

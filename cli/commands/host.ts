@@ -2,11 +2,12 @@
 import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { withLock } from '../machine/processes.ts';
 import { unitHome } from '../machine/unit.ts';
 import { serve } from '../ssh/host.ts';
 import { formatAnswer, type Message } from '../ssh/requests.ts';
-import { Failure, fileFailure } from '../terminal/failure.ts';
+import { fileFailure } from '../terminal/file-errors.ts';
 import { exampleHelp } from '../terminal/output.ts';
 
 /** Block 0 and the list of clients are its largest parts. */

@@ -1,6 +1,7 @@
 /** `verbatim network limit`: sets one limit for the disk of each orderer. */
 import { InvalidArgumentError } from 'commander';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { configsUpTo } from '../../client/light/configs.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
@@ -13,7 +14,6 @@ import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
 import { findNetwork } from '../network/home.ts';
 import { ask, onEach } from '../ssh/connection.ts';
 import { chainOf } from '../ssh/machines.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { changeCommand } from './change-command.ts';
 

@@ -1,5 +1,6 @@
 /** `verbatim card`, `join`, `rekey`, `move` and `stop`: the orderer on the server of one party. */
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import { describeKey } from '../../ledger/consortium/describe-change.ts';
 import { parseCounter } from '../../ledger/counters.ts';
 import { type JoinFlags, joinNetwork } from '../consortium/join.ts';
@@ -17,7 +18,6 @@ import { withLock } from '../machine/processes.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { formatCard } from '../network/card-file.ts';
 import { serverHome } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser } from '../terminal/output.ts';
 import { anchorOption } from './proposals.ts';
 

@@ -1,5 +1,6 @@
 /** `verbatim network add | remove | replace | move | rekey | restart | attach`: changes the orderers of all channels. */
 import { Option } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import { type Administration, administer, surveyNetwork } from '../channel/administration.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
@@ -12,7 +13,6 @@ import { restartNetwork } from '../restart/rest-network.ts';
 import { attachMachines } from '../ssh/attach.ts';
 import { joinBySsh, rekeyBySsh, removeBySsh } from '../ssh/changes.ts';
 import { restartBySsh } from '../ssh/restart.ts';
-import { Failure } from '../terminal/failure.ts';
 import {
   countersOption,
   exampleHelp,

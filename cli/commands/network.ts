@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
+import { Failure, throwFailures } from '../../base/failure.ts';
 import { fetchMembers } from '../channel/administration.ts';
 import { fetchInstallations } from '../client/installations.ts';
 import { fetchNetworkStatus } from '../client/orderer-states.ts';
@@ -34,7 +35,6 @@ import { describeMissingSettings, restRemedy } from '../network/recommended-sett
 import { findHost } from '../ssh/connection.ts';
 import { initBySsh } from '../ssh/init.ts';
 import { copySharedFiles } from '../ssh/machines.ts';
-import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   describeFaultModel,
   durabilityOption,

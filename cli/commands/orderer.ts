@@ -2,12 +2,12 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import { runInForeground } from '../machine/dependent-program.ts';
 import { environmentOf, findOtherOwner } from '../machine/orderer-folder.ts';
 import { unitOrdererOf } from '../machine/unit.ts';
 import { findNetwork, networkFile } from '../network/home.ts';
 import { ordererProgram } from '../network/orderers.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { scrubCommand } from './scrub.ts';
 

@@ -3,12 +3,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { Command } from 'commander';
+import { exitCodes, Failure } from '../../base/failure.ts';
 import { logFileIn, pidFileIn } from '../machine/launch.ts';
 import { idsUpTo, orderersMax, requireMember } from '../machine/orderer-ids.ts';
 import { signalProcess } from '../machine/processes.ts';
 import { describeProviders, isReady, type OrdererState } from '../supervisor/orderer-state.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
-import { exitCodes, Failure } from '../terminal/failure.ts';
 import { exampleHelp, printJson, printTable } from '../terminal/output.ts';
 
 export type NetworkKind = {

@@ -1,5 +1,6 @@
 /** `verbatim propose`, `approve` and `apply`: the changes on which the members of a network agree. */
 import { Command, Option } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
 import type { ChannelTerms } from '../../ledger/consortium/terms.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
@@ -14,7 +15,6 @@ import { describeApprovals, reviewOn } from '../consortium/review.ts';
 import { readMemberKey, signingCommand } from '../consortium/signer.ts';
 import { readCard } from '../network/card-file.ts';
 import { acceptLossOption } from '../restart/losses.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, parseOrdererId } from '../terminal/output.ts';
 import { parseSettings, withFittingBatches } from './settings.ts';
 import { mspOption, readFingerprint, readPublicKey } from './writers.ts';

@@ -1,5 +1,6 @@
 /** `verbatim rdma …`: lists and tests the RDMA devices that the provider `verbs` can use. */
 import { Command } from 'commander';
+import { exitCodes } from '../../base/failure.ts';
 import { machine } from '../../base/limits/machine.ts';
 import { checkNicTransfers, type NicReport, probeNic } from '../../rdma-binding/nic.ts';
 import {
@@ -10,7 +11,6 @@ import {
   requireNicPorts,
   toHost,
 } from '../machine/nics.ts';
-import { exitCodes } from '../terminal/failure.ts';
 import { exampleHelp, printTable } from '../terminal/output.ts';
 
 const devices = new Command('devices')

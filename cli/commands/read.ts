@@ -7,6 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import type { BlockJson, ListedTransactionJson } from '../../api/formats/json-types.ts';
 import { decodeData } from '../../api/rest/transaction-content.ts';
+import { exitCodes } from '../../base/failure.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
@@ -29,7 +31,6 @@ import {
   fabricRemedy,
   restRemedy,
 } from '../network/recommended-settings.ts';
-import { exitCodes } from '../terminal/failure.ts';
 import { flushOutput } from '../terminal/flush.ts';
 import {
   exampleHelp,
@@ -38,7 +39,6 @@ import {
   printJson,
   printTable,
 } from '../terminal/output.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { getAnchor } from './anchors.ts';
 import { getCheckpoint, getPolicy, getProof } from './proofs.ts';
 

@@ -2,6 +2,8 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
+import { exitCodes, Failure, throwFailures } from '../../base/failure.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { stateFileName } from '../../counter/process/state-file.ts';
 import { findOrderer } from '../backup/location.ts';
 import { fetchMembers, findRemoteUrls } from '../channel/administration.ts';
@@ -29,9 +31,7 @@ import {
 } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
 import { findOtherMachine, requireThisMachine } from '../network/other-machines.ts';
-import { exitCodes, Failure, throwFailures } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import {
   counterPart,
   partsOfRunning,

@@ -1,4 +1,6 @@
 /** `verbatim network settings`: shows and changes the settings of the channel. */
+
+import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
 import { findSummaryHazard, summarizedEnvelopesMax } from '../../ledger/config/transition.ts';
@@ -39,7 +41,6 @@ import {
   requireVersions,
   withImpliedSettings,
 } from '../network/versions.ts';
-import { Failure } from '../terminal/failure.ts';
 import { countersOption, exampleHelp, printTable } from '../terminal/output.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { channelCommand, readConfig } from './change-command.ts';

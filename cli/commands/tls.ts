@@ -1,8 +1,8 @@
 /** `verbatim network tls`: how clients connect to the orderers. */
 import { Command } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import { setTls } from '../network/access-and-tls.ts';
 import { apiUrl, networkHome, openNetwork } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 
 export const tlsCommand = new Command('tls')

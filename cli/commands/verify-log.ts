@@ -2,6 +2,7 @@
 import { Command } from 'commander';
 import { formatPosition } from '../../api/formats/positions.ts';
 import { findJson, tidyLines } from '../../base/mailed-text.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { fromBase64, toHex } from '../../base/text.ts';
 import type { Client } from '../../client/client.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
@@ -27,7 +28,6 @@ import {
   type SavedFiles,
 } from '../client/saved-files.ts';
 import { exampleHelp, printJson, printRestarts } from '../terminal/output.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 
 export const verifyProofCommand = new Command('proof')
   .description('verify a proof offline, and print the transaction that it proves')

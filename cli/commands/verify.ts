@@ -3,6 +3,7 @@
  * 0 or an anchor. `verify-log.ts` has the commands of the transparency log.
  */
 import { Command } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
@@ -26,7 +27,6 @@ import {
   requireOk,
   type SavedFiles,
 } from '../client/saved-files.ts';
-import { Failure } from '../terminal/failure.ts';
 import { describeFaultModel, exampleHelp, printJson, printRestarts } from '../terminal/output.ts';
 import { verifyAnchor } from './anchors.ts';
 import { verifyProofCommand, verifySince } from './verify-log.ts';

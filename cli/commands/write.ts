@@ -1,6 +1,7 @@
 /** `verbatim keygen | sign | submit`: create keys, sign transactions, and submit them. */
 import { Command, Option } from 'commander';
 import { attempt } from '../../base/attempt.ts';
+import { exitCodes, Failure } from '../../base/failure.ts';
 import { toBase64 } from '../../base/text.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
@@ -20,7 +21,7 @@ import { type FollowSettings, submitFollowed } from '../client/submit-followed.t
 import { submitInputs } from '../client/submit-inputs.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { clientMsp } from '../network/home.ts';
-import { errorCode, exitCodes, Failure } from '../terminal/failure.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 import { flushOutput } from '../terminal/flush.ts';
 import { exampleHelp, type FlagsOf, integerParser, printJson } from '../terminal/output.ts';
 

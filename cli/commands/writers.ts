@@ -3,7 +3,9 @@ import { createPublicKey } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import { removeUnfinished } from '../../base/io/durable-write.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
@@ -23,9 +25,7 @@ import { channelOption } from '../client/connection.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import { clientMsp, networkHome } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, type FlagsOf, printJson, printTable } from '../terminal/output.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { channelCommand, readConfig, withAccess } from './change-command.ts';
 
 export const anyoneWarning = `With writers=anyone, signatures of transactions are not verified:

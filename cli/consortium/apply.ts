@@ -1,5 +1,6 @@
 /** Puts an approved proposal in force. Only a certified config counts as success, and no answer of an orderer. */
 import { randomBytes } from 'node:crypto';
+import { Failure } from '../../base/failure.ts';
 import { sleep } from '../../base/waits.ts';
 import { Client } from '../../client/client.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
@@ -19,7 +20,6 @@ import { findProblem, networkUrls } from '../client/connection.ts';
 import { findResponders } from '../client/responders.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { channelUrl, networkHome } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { Progress, waitOut } from '../terminal/progress.ts';
 import { type Chain, followChains, refusal } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';

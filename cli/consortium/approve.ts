@@ -1,6 +1,7 @@
 /** Shows a proposal to a member, and signs it. It needs no network, and asks no orderer but that of this machine. */
 import { existsSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { rootOf } from '../../client/light/configs.ts';
 import { approvalBytes } from '../../ledger/consortium/approvals.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
@@ -14,7 +15,6 @@ import { surveyChain } from '../client/chain-survey.ts';
 import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import { findOwnCard, readCard } from '../network/card-file.ts';
 import { channelUrl, genesisFile, networkHome } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { askYesOrNo } from '../terminal/question.ts';
 import { type Chain, followChains, genesisOf, refusal } from './chains.ts';
 import { type Proposal, writeProposal } from './proposal-file.ts';

@@ -1,11 +1,11 @@
 /** Verifies the configs in a proposal from the anchors of this machine. */
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { configsUpTo, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { empty, equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
 import { followConfigs } from '../../ledger/verify/anchor.ts';
 import { findOwnAnchor, readAnchorFile } from '../client/anchors.ts';
-import { Failure } from '../terminal/failure.ts';
 import type { Proposal } from './proposal-file.ts';
 
 export type Chain = {

@@ -1,5 +1,6 @@
 /** Makes a proposal from the configs in force. */
 import { randomBytes } from 'node:crypto';
+import { Failure } from '../../base/failure.ts';
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
 import { type ChannelTerms, encodeTerms } from '../../ledger/consortium/terms.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
@@ -8,7 +9,6 @@ import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { confirmChain, warnUnconfirmed } from '../client/chain-survey.ts';
 import { networkUrls } from '../client/connection.ts';
 import { channelUrl } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { genesisOf, nonceFor } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';
 

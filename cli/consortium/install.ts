@@ -4,6 +4,7 @@ import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
 import { hostAndPort } from '../../ledger/config/addresses.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
@@ -30,7 +31,6 @@ import {
   readGenesisFile,
 } from '../network/home.ts';
 import type { OrdererSettings } from '../network/orderer-settings.ts';
-import { Failure } from '../terminal/failure.ts';
 import { hasKey, newOrdererFolder } from './own-card.ts';
 import { stopOrderer } from './service.ts';
 

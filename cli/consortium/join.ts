@@ -2,6 +2,8 @@
  * Makes this machine run the orderer that a proposal lists with one of its keys. Each step does nothing if it was done
  * before, so an interrupted command is finished by running it again.
  */
+
+import { Failure } from '../../base/failure.ts';
 import { descendsFrom, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import { foundingBlock } from '../../ledger/consortium/founding.ts';
@@ -18,7 +20,6 @@ import { keepsUpMs } from '../members/procedure.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { channelUrl } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { askYesOrNo } from '../terminal/question.ts';
 import { applyProposal } from './apply.ts';
 import { refusal } from './chains.ts';

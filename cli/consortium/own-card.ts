@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { syncEntry } from '../../base/io/durable-folder.ts';
 import { type Addresses, addressesError } from '../../ledger/config/addresses.ts';
 import { memberNameError } from '../../ledger/config/consortium.ts';
@@ -19,7 +20,6 @@ import { listOrdererFolders } from '../machine/unit.ts';
 import { formatCard } from '../network/card-file.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { keyFile, networkFile, ownCardFile } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 
 /** Has the key until the orderer's number is known. It is then renamed, so a key gets an empty journal only once. */
 export const newOrdererFolder = (home: string): string => join(home, 'orderer.new');

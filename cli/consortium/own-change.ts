@@ -1,5 +1,6 @@
 /** Changes the key, the addresses or the machine of a member's orderer. That member alone approves it. */
 import { existsSync } from 'node:fs';
+import { Failure } from '../../base/failure.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
 import { type Addresses, hostAndPort, isSamePlace } from '../../ledger/config/addresses.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
@@ -13,7 +14,6 @@ import { ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
-import { Failure } from '../terminal/failure.ts';
 import { draftChange, fetchConfigs } from './draft.ts';
 import { nextKeyFile } from './install.ts';
 import { explainDenial, isListedIn, type Listing } from './join.ts';

@@ -1,5 +1,6 @@
 /** Reads, merges and writes the file in which a proposal goes from member to member. All of it is a claim. */
 import { armor, armoredBytesMax, unarmor } from '../../base/armor.ts';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { listedChannelsMax } from '../../ledger/config/consortium.ts';
 import { consentersMax } from '../../ledger/config/membership.ts';
@@ -16,7 +17,6 @@ import {
 } from '../../ledger/protobuf.ts';
 import { readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { Failure } from '../terminal/failure.ts';
 
 export type Proposal = {
   readonly kind: 'change' | 'restart';

@@ -1,4 +1,7 @@
 /** What a member signs for a restart, and when it refuses. This needs no network, and has no I/O of its own. */
+
+import { Failure } from '../../base/failure.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toHex } from '../../base/text.ts';
 import { configsUpTo, descendsFrom, type VerifiedConfig } from '../../client/light/configs.ts';
 import { parseBlock } from '../../ledger/block.ts';
@@ -7,8 +10,6 @@ import { approvalBytes } from '../../ledger/consortium/approvals.ts';
 import { equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
 import { generalRisks } from '../restart/risks.ts';
 import type { SignedRestart } from '../restart/signed-restart.ts';
-import { Failure } from '../terminal/failure.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { type Chain, refusal } from './chains.ts';
 import { findStatedBlocks, type StatedBlock, signingOf, withSignature } from './restart-parts.ts';
 import {

@@ -4,6 +4,7 @@
  * The other parts are the members' signatures for the restart block. Whatever does not verify is ignored.
  */
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
 import { encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';
@@ -21,7 +22,6 @@ import { encodeMessage, type Fields, readCanonical } from '../../ledger/protobuf
 import { followConfigs } from '../../ledger/verify/anchor.ts';
 import { auditHeader } from '../../ledger/verify/audit.ts';
 import type { ChainEnd } from '../restart/survey-types.ts';
-import { Failure } from '../terminal/failure.ts';
 import { type Chain, refusal } from './chains.ts';
 import {
   draftBlock,

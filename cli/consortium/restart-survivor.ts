@@ -1,4 +1,7 @@
 /** How a member whose orderer is left reaches the orderers in a restart. It has no I/O of its own, so the simulator runs it, too. */
+
+import { Failure } from '../../base/failure.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toHex } from '../../base/text.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
 import { parseBlock } from '../../ledger/block.ts';
@@ -13,8 +16,6 @@ import type { Contact, Machine } from '../restart/contact.ts';
 import type { SignedRecord } from '../restart/signed-restart.ts';
 import { Surveyor } from '../restart/survey.ts';
 import type { ChannelSurvey } from '../restart/survey-types.ts';
-import { Failure } from '../terminal/failure.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { genesisOf } from './chains.ts';
 import type { LossNotes } from './restart-losses.ts';
 import { isMadeFor, lostIn, nameOrderers, type StoppedChain } from './restart-terms.ts';

@@ -2,6 +2,8 @@
  * The terms of a consortium's restart: the stopped channels, and the new cards of the members whose machines are lost.
  * Together with the end of a chain they determine its restart block, so nobody signs a block that another has made.
  */
+
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
@@ -17,7 +19,6 @@ import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
 import { encodeMessage, readCanonical } from '../../ledger/protobuf-messages.ts';
 import type { ChainEnd, ChannelSurvey, Member } from '../restart/survey-types.ts';
-import { Failure } from '../terminal/failure.ts';
 import { type Chain, nonceFor, refusal } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';
 import { formatTime, listNames } from './wording.ts';

@@ -1,4 +1,6 @@
 /** The commands of a consortium's restart, with the files, keys and anchors of this machine. */
+
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { descendsFrom, type VerifiedConfig } from '../../client/light/configs.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
@@ -21,7 +23,6 @@ import { Contact, thisMachine } from '../restart/contact.ts';
 import { toAcceptedLosses } from '../restart/losses.ts';
 import { memberLine } from '../restart/rest-line.ts';
 import { SignedRestart } from '../restart/signed-restart.ts';
-import { Failure } from '../terminal/failure.ts';
 import { askYesOrNo } from '../terminal/question.ts';
 import { type ApproveFlags, checkOwnCards, confirmSigning } from './approve.ts';
 import { type Chain, followChains, genesisOf, refusal } from './chains.ts';

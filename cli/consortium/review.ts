@@ -1,4 +1,6 @@
 /** Finds out, without a network, what a proposal would change and who must approve it. */
+
+import { Failure } from '../../base/failure.ts';
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
 import { channelConfig, type NextConfig } from '../../ledger/config/config.ts';
 import { findSummaryHazard } from '../../ledger/config/transition.ts';
@@ -10,7 +12,6 @@ import { configAfter } from '../../ledger/consortium/next-config.ts';
 import { type ChannelTerms, parseTerms, type Terms } from '../../ledger/consortium/terms.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { Failure } from '../terminal/failure.ts';
 import { type Chain, followChains, nonceFor, refusal } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';
 import { describeProposal, type Effect, formatTime, listNames } from './wording.ts';

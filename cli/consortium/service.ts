@@ -4,6 +4,7 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { chmod } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { attempt, succeeds } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { packageFolder } from '../../base/version.ts';
 import { createCounter, hasCounter, readCounter } from '../../counter/process/folder.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
@@ -14,7 +15,6 @@ import { findRunningPid, stopProcess } from '../machine/processes.ts';
 import { unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
 import { toCounterEntry } from '../network/counters.ts';
 import { ordererProgram } from '../network/orderers.ts';
-import { Failure } from '../terminal/failure.ts';
 
 type Program = 'orderer' | 'counter';
 

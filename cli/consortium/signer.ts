@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { findPublicKeyPem } from '../../base/armor.ts';
+import { Failure } from '../../base/failure.ts';
 import { fromBase64, fromHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSignature, toLowSignature } from '../../ledger/crypto/strict-ecdsa.ts';
@@ -12,7 +13,7 @@ import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
 import { keyFile, networkHome } from '../network/home.ts';
-import { errorCode, Failure } from '../terminal/failure.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 
 export type MemberSigner = {
   readonly publicKeyPem: string;

@@ -2,6 +2,7 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { Command, type OptionValues } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { NodeConnection } from '../../client/node-connection.ts';
 import type { FollowerOptions } from '../../coordination/chain/follower.ts';
@@ -23,7 +24,6 @@ import {
   localSnapshotFolder,
   networkHome,
 } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import type { FlagsOf } from '../terminal/output.ts';
 import { printRestart } from '../terminal/output.ts';
 

@@ -1,12 +1,13 @@
 /** `verbatim coordination start`: runs a gateway. */
 import { once } from 'node:events';
+import { Failure } from '../../base/failure.ts';
 import { version } from '../../base/version.ts';
 import type { Address } from '../../coordination/client/link.ts';
 import type { Gateway, GatewayOptions } from '../../coordination/gateway/gateway.ts';
 import { runGateway } from '../../coordination/gateway/run-gateway.ts';
 import { jsonLog, type Log } from '../../orderer/observability/log.ts';
 import { setV8Flags } from '../../orderer/runtime/v8-flags.ts';
-import { errorCode, Failure } from '../terminal/failure.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { chainCommand, followerOptions, withVariables } from './chain-options.ts';
 import { type GatewayFiles, openGatewayFiles } from './gateway-files.ts';

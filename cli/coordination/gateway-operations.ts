@@ -1,5 +1,6 @@
 /** The operations port of a gateway, and `verbatim coordination probe`, which asks it. */
 import { Command } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import { escapeControls } from '../../coordination/chain/log.ts';
 import type { Address } from '../../coordination/client/link.ts';
 import type { GatewayView } from '../../coordination/gateway/view.ts';
@@ -13,7 +14,6 @@ import {
 } from '../../orderer/host/operations/operations-server.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import { probe } from '../machine/probe.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { withVariables } from './chain-options.ts';
 import type { GatewayFiles } from './gateway-files.ts';

@@ -5,10 +5,10 @@ import { constants } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attempt, succeeds } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import type { Lock } from '../../coordination/client/types.ts';
 import { spawnDependent } from '../machine/dependent-program.ts';
 import { readProcessStat, signalPid } from '../machine/processes.ts';
-import { Failure } from '../terminal/failure.ts';
 
 /**
  * Resolves to the exit code of the command; undefined if the lock was lost. It then got SIGTERM, and

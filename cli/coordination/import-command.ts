@@ -1,9 +1,10 @@
 /** `verbatim coordination import`: copies the nodes of a ZooKeeper into the service. */
+
+import { Failure } from '../../base/failure.ts';
 import { OperatorError } from '../../coordination/chain/operator-error.ts';
 import { importZooKeeper } from '../../coordination/import/import.ts';
 import { readZooKeeper, type ZooKeeperState } from '../../coordination/import/read-folder.ts';
 import { formatId } from '../../coordination/wire/protocol.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { chainCommand, followerOptions } from './chain-options.ts';
 

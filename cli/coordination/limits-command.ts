@@ -1,4 +1,6 @@
 /** `verbatim coordination limits`: shows or changes the limits that all gateways share. */
+
+import { Failure } from '../../base/failure.ts';
 import { changeLimits } from '../../coordination/chain/change-limits.ts';
 import { OperatorError } from '../../coordination/chain/operator-error.ts';
 import {
@@ -7,7 +9,6 @@ import {
   type Limits,
   limitNames,
 } from '../../coordination/state/limits.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 import { type ChainFlags, chainCommand, followerOptions } from './chain-options.ts';
 

@@ -1,13 +1,13 @@
 /** `verbatim coordination lock | elect | sessions | locks` */
 import { once } from 'node:events';
 import { hostname } from 'node:os';
+import { Failure } from '../../base/failure.ts';
 import type { CoordinationClient } from '../../coordination/client/client.ts';
 import { contendersAmong } from '../../coordination/client/recipes.ts';
 import { ignoring, type Lock } from '../../coordination/client/types.ts';
 import { childPath, parentOf, sequenceOf } from '../../coordination/wire/paths.ts';
 import { formatId } from '../../coordination/wire/protocol.ts';
 import { interruption } from '../machine/processes.ts';
-import { Failure } from '../terminal/failure.ts';
 import { integerParser, printJson, printTable } from '../terminal/output.ts';
 import { runUnderLock } from './guarded-command.ts';
 import { clientCommand, quoteData, type SessionFlags, withSession } from './session.ts';

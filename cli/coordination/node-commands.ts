@@ -1,10 +1,11 @@
 /** `verbatim coordination ls | get | set | create | rm | stat | watch` */
+
+import { Failure } from '../../base/failure.ts';
 import type { CoordinationClient } from '../../coordination/client/client.ts';
 import { ignoring } from '../../coordination/client/types.ts';
 import { highestLimits } from '../../coordination/state/limits.ts';
 import { childPath } from '../../coordination/wire/paths.ts';
 import { interruption } from '../machine/processes.ts';
-import { Failure } from '../terminal/failure.ts';
 import { integerParser, printJson } from '../terminal/output.ts';
 import { clientCommand, dataJson, quoteData, withSession } from './session.ts';
 

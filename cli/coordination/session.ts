@@ -1,11 +1,11 @@
 /** The options and the session that all client commands of `verbatim coordination` have. */
 import { readFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import { escapeControls } from '../../coordination/chain/log.ts';
 import { CoordinationClient } from '../../coordination/client/client.ts';
 import { parseGatewayAddress } from '../../coordination/client/link.ts';
 import { CoordinationError } from '../../coordination/client/types.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, type FlagsOf, integerParser } from '../terminal/output.ts';
 
 export type SessionFlags = FlagsOf<typeof clientCommand>;

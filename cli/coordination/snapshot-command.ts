@@ -1,8 +1,8 @@
 /** `verbatim coordination snapshot`: checks and installs the snapshot of another gateway, or an empty tree. */
 import { InvalidArgumentError, Option } from 'commander';
+import { Failure } from '../../base/failure.ts';
 import { installEmptyTree, installSnapshot } from '../../coordination/chain/install-snapshot.ts';
 import { OperatorError } from '../../coordination/chain/operator-error.ts';
-import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { chainCommand, followerOptions } from './chain-options.ts';
 

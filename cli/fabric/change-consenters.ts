@@ -1,4 +1,6 @@
 /** Adds, removes and replaces consenters of a running channel, each with one config update. */
+
+import { Failure } from '../../base/failure.ts';
 import { type LocalIdentity, loadLocalMsp } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
@@ -11,7 +13,6 @@ import { findConsenter } from '../channel/administration.ts';
 import { formatAddress } from '../machine/addresses.ts';
 import { requireRemovable, requireRoom } from '../machine/orderer-ids.ts';
 import { withImpliedSettings } from '../network/versions.ts';
-import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { type ConsenterChange, createConsenterUpdate, signConfigUpdate } from './config-update.ts';
 import {

@@ -6,6 +6,7 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
@@ -27,7 +28,6 @@ import {
 import type { Tip } from '../members/same-chain.ts';
 import { fetchCluster } from '../network/health.ts';
 import { requireVersions, type VersionReport } from '../network/versions.ts';
-import { Failure } from '../terminal/failure.ts';
 import {
   addConsenter,
   changeConsenters,

@@ -5,6 +5,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
+import { Failure } from '../../base/failure.ts';
 import { signEnvelope } from '../../fabric/channels/own-envelope.ts';
 import type { LocalIdentity } from '../../fabric/settings/local-msp.ts';
 import { signerHeader } from '../../ledger/certificate.ts';
@@ -37,7 +38,6 @@ import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { concat, empty, equalBytes, getBytes, getRepeatedBytes } from '../../ledger/protobuf.ts';
 import { layouts } from '../../ledger/protobuf-layouts.ts';
 import { encodeMessage } from '../../ledger/protobuf-messages.ts';
-import { Failure } from '../terminal/failure.ts';
 
 /** ConsensusType.State STATE_MAINTENANCE. */
 const maintenanceState = 1;

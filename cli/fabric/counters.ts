@@ -1,13 +1,13 @@
 /** The trusted counters of a network that `verbatim fabric network` made. */
 
 import { existsSync, readFileSync } from 'node:fs';
+import { Failure } from '../../base/failure.ts';
 import { createCounter, hasCounter, readCounter } from '../../counter/process/folder.ts';
 import { type CounterEntry, formatCounter, parseCounter } from '../../ledger/counters.ts';
 import { hasSameKey } from '../channel/counters.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { provideCounter, toCounterEntry } from '../network/counters.ts';
 import { stopCounter } from '../supervisor/counters.ts';
-import { Failure } from '../terminal/failure.ts';
 import { counterFolder, type FabricNetwork, ordererFolder } from './home.ts';
 
 /** The file with the `<key>:<instance>` of a counter that a command created or was given. It stays here when the counter is moved. */

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
 import { readMspFolder, readPemFiles } from '../../fabric/settings/msp-folder.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -15,7 +16,6 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { isFastPathDefault } from '../network/fast-path.ts';
 import { writeJson } from '../network/orderer-settings.ts';
-import { Failure } from '../terminal/failure.ts';
 import { type ChannelOptions, createConfigBlock } from './config-block.ts';
 import { prepareCounter } from './counters.ts';
 import {

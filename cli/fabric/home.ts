@@ -4,6 +4,7 @@
  */
 
 import { join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { formatAddress, withoutBrackets } from '../machine/addresses.ts';
@@ -16,7 +17,6 @@ import {
   networkHome,
   type Provider,
 } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import type { ChannelOptions } from './config-block.ts';
 import {
   identityFolder,

@@ -1,5 +1,6 @@
 /** Changes the fault model, or replaces lost counters, in a network that `verbatim fabric network` made. */
 
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
@@ -7,7 +8,6 @@ import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { type NamedCounters, requireOtherMachines } from '../channel/counters.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { inEach } from '../members/procedure.ts';
-import { Failure } from '../terminal/failure.ts';
 import { type CreateChange, changeConsenters, checkChange } from './change-consenters.ts';
 import { createModelChange } from './change-fault-model.ts';
 import { openChannels } from './change-orderers.ts';

@@ -1,7 +1,7 @@
 /** Checks the options with which a network is created. */
 import { resolve } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { nameError } from '../../ledger/fabric/config-map.ts';
-import { Failure } from '../terminal/failure.ts';
 import type { FabricNetwork } from './home.ts';
 
 /** Fabric's samples use these ports for the peers of one machine. A peer needs the next two, too. */

@@ -1,6 +1,7 @@
 /** A client of orderers: fetches the config of a channel, and submits a config update. */
 
 import type { ClientDuplexStream } from '@grpc/grpc-js';
+import { Failure } from '../../base/failure.ts';
 import { unknownOutcomeText } from '../../fabric/channels/order-result.ts';
 import { connectToOrderer } from '../../fabric/channels/orderer-connection.ts';
 import { signEnvelope } from '../../fabric/channels/own-envelope.ts';
@@ -19,7 +20,6 @@ import {
 } from '../../ledger/fabric/config.ts';
 import { concat, fromUtf8, getBytes, getUint, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import { Failure } from '../terminal/failure.ts';
 import { fetchConfirmedBlock, type Witnesses } from './witnesses.ts';
 
 const requestTimeoutMs = 30_000;

@@ -1,10 +1,10 @@
 /** Writes and changes the `orderer.yaml` of an orderer. Its paths are relative to the folder of the file. */
 import { readFileSync } from 'node:fs';
 import { parseDocument } from 'yaml';
+import { Failure } from '../../base/failure.ts';
 import { formatAddress } from '../machine/addresses.ts';
 import { findNicAddress } from '../machine/nics.ts';
 import type { Access } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import {
   adminPort,
   type FabricNetwork,

@@ -1,6 +1,7 @@
 /** What the supervisor needs to know about orderers for Fabric: their program, and their state. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { describeFailedChecks, type readinessOf } from '../../fabric/operations/health.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';
 import { describeExpiryAt, isExpiry } from '../client/expired-certificates.ts';
@@ -11,7 +12,6 @@ import { clientsFile, tokenFile } from '../network/home.ts';
 import type { OrdererState } from '../supervisor/orderer-state.ts';
 import { type StartTask, tasksIn } from '../supervisor/start-progress.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
-import { Failure } from '../terminal/failure.ts';
 import {
   adminAddress,
   administratorFolder,

@@ -10,6 +10,7 @@ import type {
 } from '../../api/formats/json-types.ts';
 import type { Check } from '../../api/port.ts';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { responseMsMax } from '../../client/light/source-picker.ts';
 import { restoreCertificate } from '../../fabric/channels/peer-signature.ts';
 import type { RestartState } from '../../fabric/channels/restart-steps.ts';
@@ -20,7 +21,7 @@ import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import type { CounterSource } from '../channel/counters.ts';
 import { formatAddress, parseAddress } from '../machine/addresses.ts';
 import { isUnusableCounter } from '../supervisor/orderer-state.ts';
-import { errorCode, Failure } from '../terminal/failure.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 
 /** Joining a channel creates its ledger. */
 const requestTimeoutMs = 30_000;

@@ -1,6 +1,6 @@
 /** The variables with which Fabric's program `peer` uses the certificates of a network. */
 import { join } from 'node:path';
-import { Failure } from '../terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 import {
   certificatesFolder,
   type FabricNetwork,

@@ -1,9 +1,9 @@
 /** Finds the orderers of a Fabric network that are ready for a change of its channels. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Failure } from '../../base/failure.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { requireQuorum } from '../channel/quorum-check.ts';
 import { describeState, isReady } from '../supervisor/orderer-state.ts';
-import { Failure } from '../terminal/failure.ts';
 import { type FabricNetwork, findConsenterOf } from './home.ts';
 import { fetchFabricState, superviseFabric } from './orderers.ts';
 

@@ -4,6 +4,7 @@
  */
 
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
@@ -28,7 +29,6 @@ import { refusalTimeoutMs } from '../restart/channel-restart.ts';
 import type { CommonChain } from '../restart/common-chain.ts';
 import { refusalFailure } from '../restart/losses.ts';
 import type { Member } from '../restart/survey-types.ts';
-import { Failure } from '../terminal/failure.ts';
 import { repeatUntil } from '../terminal/progress.ts';
 import type { ParticipationClient } from './participation.ts';
 import { requireChosenKeys } from './restart-counters.ts';

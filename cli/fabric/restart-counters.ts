@@ -1,4 +1,6 @@
 /** The counters that the restart block of a `hybrid` Fabric channel lists, by the rules of `channel/counters.ts`. */
+
+import { Failure } from '../../base/failure.ts';
 import { hasCounter } from '../../counter/process/folder.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
@@ -10,7 +12,6 @@ import {
   type NamedCounters,
   waitForCounter,
 } from '../channel/counters.ts';
-import { Failure } from '../terminal/failure.ts';
 import { provideLocalCounter, recordCounter } from './counters.ts';
 import { counterFolder, type FabricNetwork, findConsenterOf } from './home.ts';
 import { participationClient } from './orderers.ts';

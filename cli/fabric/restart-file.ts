@@ -3,6 +3,7 @@
  * from one operator to the next and collects signatures: first for the voted blocks, then for the restart block.
  */
 import { existsSync, readFileSync } from 'node:fs';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { encodeList, splitList } from '../../ledger/envelope.ts';
@@ -10,7 +11,6 @@ import { empty } from '../../ledger/protobuf.ts';
 import { withoutSignatures } from '../../orderer/restart/certify-blocks.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import type { ChannelOptions } from '../restart/channel-restart.ts';
-import { Failure } from '../terminal/failure.ts';
 
 /** What earlier operators have signed: voted blocks, as a list, or the restart block. */
 export function readBlockFile(file: string | undefined) {

@@ -1,5 +1,6 @@
 /** The requests of a restart to Fabric's admin ports, and the config from which their chains are verified. */
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { toBase64, toHex } from '../../base/text.ts';
 import { lastConfigOf } from '../../client/light/configs.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
@@ -9,7 +10,6 @@ import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
 import type { Answer, Step } from '../../orderer/restart/steps.ts';
 import { Contact, thisMachine } from '../restart/contact.ts';
 import { Surveyor } from '../restart/survey.ts';
-import { Failure } from '../terminal/failure.ts';
 import { repeatUntil } from '../terminal/progress.ts';
 import type { ParticipationClient } from './participation.ts';
 import { isSameBlock, toRoot } from './witnesses.ts';

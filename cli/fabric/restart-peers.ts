@@ -1,8 +1,9 @@
 /** The peers in the restart of a channel. A peer that has a later block than the orderers cannot follow them afterwards. */
+
+import { Failure } from '../../base/failure.ts';
 import type { DeliverClient } from '../../fabric/channels/deliver-client.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { PeerChains } from '../restart/procedure.ts';
-import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import type { AdminTls, ParticipationClient } from './participation.ts';
 import { connectToPeer, type PeerAccess, readPeerBlocks } from './peer-blocks.ts';

@@ -7,6 +7,8 @@
  * orderer drafts the block, and the command chooses a draft that b+1 offer, or else the oldest if all accept it, or
  * else the median.
  */
+
+import { Failure } from '../../base/failure.ts';
 import { describeFailedChecks } from '../../fabric/operations/health.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
@@ -18,7 +20,6 @@ import type { CommonChain } from '../restart/common-chain.ts';
 import { prepareChannels, type RestartConsent, withPresentCounters } from '../restart/procedure.ts';
 import type { LocalCopies } from '../restart/risks.ts';
 import type { Member } from '../restart/survey-types.ts';
-import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { clientOf, signBlock } from './restart-block.ts';
 import { endInBlockFile, votedBlocksIn } from './restart-file.ts';

@@ -1,12 +1,12 @@
 /** The failures and warnings that `verbatim fabric network status` lists below its table, each with its remedy. */
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { readPemFiles } from '../../fabric/settings/msp-folder.ts';
 import { earliestExpiryMs } from '../../orderer/files/certificate-check.ts';
 import { describeExpiry, expiryRemedy } from '../../orderer/host/certificate-expiry.ts';
 import { describeSilent, describeWarning, remedyForChecks } from '../client/status-remedies.ts';
 import { faultModelIn } from '../machine/network-file.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { administratorFolder, type FabricNetwork } from './home.ts';
 import type { FabricState } from './orderers.ts';
 import { readAdminTls } from './participation.ts';

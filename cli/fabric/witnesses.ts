@@ -5,6 +5,7 @@
  * delivered block as its root, and only orderers that have the same block count.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { Failure } from '../../base/failure.ts';
 import { systemRuntime } from '../../client/http-source.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
 import type { Source } from '../../client/light/source.ts';
@@ -15,7 +16,6 @@ import { encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { channelConfig, orderOf } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
-import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { type FabricNetwork, ordererAddress } from './home.ts';
 

@@ -1,6 +1,6 @@
 /** Parses and formats the addresses of machines. */
 import { isIP } from 'node:net';
-import { Failure } from '../terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 import { orderersMax } from './orderer-ids.ts';
 
 export type Address = { readonly host: string; readonly port: number };

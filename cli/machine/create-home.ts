@@ -3,8 +3,9 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { makeDurable } from '../../base/io/durable-folder.ts';
-import { errorCode, Failure } from '../terminal/failure.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 import { withLock } from './processes.ts';
 import { unfinishedPrefix } from './unfinished-command.ts';
 import {

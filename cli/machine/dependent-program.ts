@@ -2,7 +2,7 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { Failure } from '../terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 import { nodeOptions } from './launch.ts';
 
 type ChildOptions = Pick<SpawnOptions, 'env' | 'uid' | 'gid'>;

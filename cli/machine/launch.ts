@@ -14,7 +14,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
-import { errorCode, Failure } from '../terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 import { writePidFile } from './processes.ts';
 
 /** Node's options for an orderer. */

@@ -1,6 +1,7 @@
 /** Reads the JSON file that describes a network of either kind. */
 
 import { dirname } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import {
   type FaultModel,
   type FaultModelName,
@@ -8,7 +9,7 @@ import {
   faultModelOf,
 } from '../../ledger/fault-model.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
-import { errorCode, Failure, fileFailure } from '../terminal/failure.ts';
+import { errorCode, fileFailure } from '../terminal/file-errors.ts';
 
 /** What both kinds have. */
 export type NetworkBase = {

@@ -4,8 +4,8 @@ import { isIPv6, SocketAddress } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { attempt, succeeds } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import type { NicReport } from '../../rdma-binding/nic.ts';
-import { Failure } from '../terminal/failure.ts';
 
 /** `other`: a device without reliable connections, such as usNIC. */
 export type NicKind = 'InfiniBand' | 'RoCE v2' | 'RoCE v1' | 'iWARP' | 'EFA' | 'other';

@@ -6,7 +6,7 @@ import { lockFiles } from '../../ledger/store/file-names.ts';
 import { formatFileName } from '../../orderer/files/stored-format.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
-import { readingSettings } from '../terminal/failure.ts';
+import { readingSettings } from '../terminal/file-errors.ts';
 import { formatAddress, reachableHost } from './addresses.ts';
 import { findInstalledFolders, readUnitVariables, unitOrdererOf } from './unit.ts';
 

@@ -1,7 +1,8 @@
 /** The numbers that the orderers of a network have, and how many a network needs. */
+
+import { Failure } from '../../base/failure.ts';
 import { consentersMax } from '../../ledger/config/membership.ts';
 import { type FaultModel, type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
-import { Failure } from '../terminal/failure.ts';
 
 /** Maximum number of orderers. It must stay below 100, the distance between two kinds of ports. */
 export const orderersMax = consentersMax;

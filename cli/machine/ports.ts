@@ -1,6 +1,6 @@
 /** Finds free TCP ports on this machine, and ports of orderers that other programs use. */
 import { createServer } from 'node:net';
-import { Failure } from '../terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 import { idsUpTo, orderersMax } from './orderer-ids.ts';
 
 /** The port of a REST orderer's metrics is this much higher than that of its API. */

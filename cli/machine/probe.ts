@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { get as getHttp, type IncomingMessage } from 'node:http';
 import { get as getHttps } from 'node:https';
 import { text } from 'node:stream/consumers';
-import { errorCode, Failure } from '../terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 import { type Address, reachableHost } from './addresses.ts';
 
 const timeoutMs = 4_000;

@@ -6,8 +6,9 @@ import { createHash } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { ProblemError } from '../../client/request.ts';
-import { errorCode, Failure } from '../terminal/failure.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 import { writeDurably } from './durable-files.ts';
 import { withLock } from './processes.ts';
 

@@ -6,7 +6,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { chmod, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { syncEntry } from '../../base/io/durable-folder.ts';
-import { errorCode } from '../terminal/failure.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 import { unfinishedPrefix } from './unfinished-command.ts';
 
 /** A new ext4 volume has this folder, and still counts as empty. Only root may read it. */

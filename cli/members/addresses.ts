@@ -1,5 +1,6 @@
 /** Sets the addresses of one orderer in the files of this machine. */
 
+import { Failure } from '../../base/failure.ts';
 import type { Administration } from '../channel/administration.ts';
 import { fetchConfig } from '../channel/config-change.ts';
 import { formatAddress, parseAddress } from '../machine/addresses.ts';
@@ -11,7 +12,6 @@ import {
   prepareSettings,
   writeNetwork,
 } from '../network/orderer-settings.ts';
-import { Failure } from '../terminal/failure.ts';
 import type { Addresses } from './remote-steps.ts';
 
 export function requireValidAddresses({ api, transport, fallback }: Addresses): void {

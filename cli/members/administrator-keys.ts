@@ -5,6 +5,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { mkdir, rename } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { syncEntry } from '../../base/io/durable-folder.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
@@ -22,7 +23,6 @@ import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { requireOwnRules } from '../channel/writers.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { clientMsp, keyFile } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { inEach } from './procedure.ts';
 
 /** Checks the change in every channel, and returns the function that makes it. */

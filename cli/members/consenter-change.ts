@@ -1,5 +1,6 @@
 /** Builds the config updates that change the place of one orderer in the channels of a REST network. */
 
+import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
@@ -11,7 +12,6 @@ import { type CreateChange, changeConfig, checkChange } from '../channel/config-
 import { hasSameKey } from '../channel/counters.ts';
 import { confirmChain } from '../client/chain-survey.ts';
 import { requireRemovable } from '../machine/orderer-ids.ts';
-import { Failure } from '../terminal/failure.ts';
 import type { MemberChannel } from './procedure.ts';
 
 /** The further channels, and then the first. `isStopping`: orderer `id` is stopped before the change. */

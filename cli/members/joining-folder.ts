@@ -1,6 +1,7 @@
 /** The folder of a new orderer of a REST network, from its creation until the orderer has joined. */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -28,7 +29,6 @@ import {
   writeJson,
 } from '../network/orderer-settings.ts';
 import { supervise } from '../network/orderers.ts';
-import { Failure } from '../terminal/failure.ts';
 import { isListed } from './consenter-change.ts';
 import { keepOldFolder, requireRenamable } from './procedure.ts';
 import { createRemoteSettings, mostFrequent, type RemoteOptions } from './remote-settings.ts';

@@ -1,5 +1,6 @@
 /** Adds, replaces and removes the orderers of a REST network, by the procedure of `procedure.ts`. */
 import { existsSync } from 'node:fs';
+import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
@@ -21,7 +22,6 @@ import { fetchChain, fetchCluster } from '../network/health.ts';
 import { channelUrl, counterHome, findOrdererFolders } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { knowsSetting, laterSettingsOf } from '../network/versions.ts';
-import { Failure } from '../terminal/failure.ts';
 import { recordAddresses, recordMachine, recordMembers } from './addresses.ts';
 import { memberChannels } from './consenter-change.ts';
 import {

@@ -5,10 +5,11 @@
  */
 import { existsSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { requestFailure } from '../client/connection.ts';
 import { isMountPoint } from '../machine/mount-point.ts';
 import { type OrdererState, waitForState } from '../supervisor/orderer-state.ts';
-import { Failure, fileFailure } from '../terminal/failure.ts';
+import { fileFailure } from '../terminal/file-errors.ts';
 import { findOtherChain, type MemberChain, type Tip } from './same-chain.ts';
 
 /** A channel in which the place of one orderer changes. `Entry`: its entry in a channel config. */

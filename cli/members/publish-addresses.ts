@@ -1,10 +1,11 @@
 /** Puts the addresses of an owner's orderers into the chain, where the orderer of another party finds them. */
+
+import { Failure } from '../../base/failure.ts';
 import { type Addresses, addressesError } from '../../ledger/config/addresses.ts';
 import { accessTo, findEndpoints, type Survey } from '../channel/administration.ts';
 import { changeConfig } from '../channel/config-change.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { restRemedy } from '../network/recommended-settings.ts';
-import { Failure } from '../terminal/failure.ts';
 import { mostFrequent } from './remote-settings.ts';
 
 /** Lists the addresses that the orderers use for each other. Those that a config has already stay as they are. */

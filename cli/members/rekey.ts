@@ -5,6 +5,7 @@
 
 import { createPublicKey } from 'node:crypto';
 import { rmSync, statSync } from 'node:fs';
+import { Failure } from '../../base/failure.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
@@ -18,7 +19,6 @@ import { useNextKey } from '../machine/durable-files.ts';
 import { makeKey, ordererKeyFile } from '../network/create-network.ts';
 import { type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
-import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { isListed, memberChannels } from './consenter-change.ts';
 import { changeEntry, inEach } from './procedure.ts';

@@ -2,12 +2,12 @@
 
 import { existsSync } from 'node:fs';
 import type { InstallationJson } from '../../api/formats/json-types.ts';
+import { Failure } from '../../base/failure.ts';
 import type { Survey } from '../channel/administration.ts';
 import { describeMissingKey, fetchReport, holdsKey } from '../client/installations.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { fetchCluster } from '../network/health.ts';
 import { watchStarts } from '../network/starting-orderers.ts';
-import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { isListed } from './consenter-change.ts';
 import type { JoiningOrderer } from './joining-folder.ts';

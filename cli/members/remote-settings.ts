@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import type { ClusterJson, InstallationJson } from '../../api/formats/json-types.ts';
+import { Failure } from '../../base/failure.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { clientsFile, findNetwork, metricsAddress } from '../network/home.ts';
 import {
@@ -11,7 +12,6 @@ import {
   readSettingsFile,
   settingsFile,
 } from '../network/orderer-settings.ts';
-import { Failure } from '../terminal/failure.ts';
 import { requireValidAddresses } from './addresses.ts';
 import type { Addresses } from './remote-steps.ts';
 

@@ -2,7 +2,7 @@
  * Compares the chain of a new orderer with that of the members. If they were restored after it had copied from
  * them, it has blocks that they have given up. It could never vote, so a config must not list it.
  */
-import { Failure } from '../terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 
 /** The number of blocks that an orderer has, and the hash of the newest in hex. */

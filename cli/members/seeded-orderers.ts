@@ -1,4 +1,6 @@
 /** Lists orderers that have made their keys in the volumes of containers, by the cards of `verbatim seed --card`. */
+
+import { Failure } from '../../base/failure.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
 import { findConsenter, type Survey } from '../channel/administration.ts';
@@ -10,7 +12,6 @@ import { joinChannel } from '../network/channels.ts';
 import { channelUrl } from '../network/home.ts';
 import { fetchChannelState } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
-import { Failure } from '../terminal/failure.ts';
 import { memberChannels } from './consenter-change.ts';
 import { changeEntry } from './procedure.ts';
 

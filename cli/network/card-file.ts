@@ -1,11 +1,11 @@
 /** Reads and formats the files of cards. */
 import { existsSync } from 'node:fs';
 import { armor, armoredBytesMax, unarmor } from '../../base/armor.ts';
+import { Failure } from '../../base/failure.ts';
 import { type Card, cardBytesMax, parseCard } from '../../ledger/consortium/card.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { readBoundedFile } from '../../orderer/files/stored-file.ts';
-import { Failure } from '../terminal/failure.ts';
 import { clientMsp, ownCardFile } from './home.ts';
 
 const label = 'CARD';

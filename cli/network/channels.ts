@@ -3,6 +3,8 @@
 import type { ChannelJson } from '../../api/formats/json-types.ts';
 import { channels as channelsSchema } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toHex } from '../../base/text.ts';
 import {
   defaultFetch,
@@ -15,8 +17,6 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
-import { Failure } from '../terminal/failure.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { fetchJson } from './health.ts';
 
 /** Opening a channel creates its ledger, and leaving one deletes it. */

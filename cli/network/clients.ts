@@ -13,13 +13,13 @@ import {
   parseClients,
 } from '../../api/access/client-list.ts';
 import { type Role, roles } from '../../api/access/roles.ts';
+import { Failure } from '../../base/failure.ts';
 import { identityOfToken, keyTokenPrefix } from '../../client/key-connection.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { withLock } from '../machine/processes.ts';
-import { Failure } from '../terminal/failure.ts';
 import { clientsFile, orderersTokenFile, tokenFile } from './home.ts';
 
 /** The entry with which orderers read each other's chain. */

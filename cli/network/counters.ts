@@ -1,12 +1,12 @@
 /** The trusted counters of a network on this machine, as its channel configs list them. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Failure } from '../../base/failure.ts';
 import { askCounter } from '../../counter/client.ts';
 import type { CounterMember } from '../../counter/interface.ts';
 import { createCounter, defaultSocketOf, hasCounter } from '../../counter/process/folder.ts';
 import { type CounterEntry, parseCounter } from '../../ledger/counters.ts';
 import { describeStoppedCounter, launchCounter, stopCounter } from '../supervisor/counters.ts';
-import { Failure } from '../terminal/failure.ts';
 
 /** Time for a counter that was started just now to respond. */
 const startTimeoutMs = 30_000;

@@ -5,6 +5,7 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Failure, throwFailures } from '../../base/failure.ts';
 import { lockedMemoryWarning } from '../machine/locked-memory.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { idsUpTo } from '../machine/orderer-ids.ts';
@@ -12,7 +13,6 @@ import { requireFreePorts, restPorts } from '../machine/ports.ts';
 import { acquireLock, interruption } from '../machine/processes.ts';
 import { describeInstalled } from '../machine/unit.ts';
 import { isCounterRunning } from '../supervisor/counters.ts';
-import { Failure, throwFailures } from '../terminal/failure.ts';
 import { otherTerminalLines } from '../terminal/other-terminal.ts';
 import { describeFaultModel } from '../terminal/output.ts';
 import { initNetwork, type NetworkOptions } from './create-network.ts';

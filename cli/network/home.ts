@@ -5,6 +5,7 @@ import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { homedir, networkInterfaces, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { succeeds } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { packageFolder } from '../../base/version.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
@@ -13,7 +14,6 @@ import { type NetworkBase, readNetworkFile } from '../machine/network-file.ts';
 import { findNicAddress } from '../machine/nics.ts';
 import { operationsPortOffset } from '../machine/ports.ts';
 import { describeInstalled, unitHome } from '../machine/unit.ts';
-import { Failure } from '../terminal/failure.ts';
 
 /** A new network in the place of a lost one would refuse its backup. */
 export const lostNetworkAdvice =

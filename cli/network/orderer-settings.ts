@@ -2,6 +2,7 @@
 
 import { dirname, join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { locateJsonFault } from '../../base/json-fault.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
@@ -9,7 +10,6 @@ import { settingsRemedy } from '../../orderer/settings/settings-reader.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { idsUpTo } from '../machine/orderer-ids.ts';
-import { Failure } from '../terminal/failure.ts';
 import {
   apiHost,
   apiPort,

@@ -1,13 +1,13 @@
 /** What the supervisor needs to know about REST orderers: their program, and their state. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { reasonOf } from '../../client/request.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { restPorts } from '../machine/ports.ts';
 import type { OrdererState } from '../supervisor/orderer-state.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
-import { Failure } from '../terminal/failure.ts';
 import { joinChannel, listChannels } from './channels.ts';
 import { fetchHeight, notReadyReasons, reachesUnusableCounter, requestHealth } from './health.ts';
 import {

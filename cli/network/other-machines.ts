@@ -6,12 +6,12 @@
 import { lookup } from 'node:dns/promises';
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { diskFolder } from '../../base/io/disk.ts';
 import { version } from '../../base/version.ts';
 import { readIncarnation } from '../../orderer/recovery/incarnation.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { unitName } from '../machine/unit.ts';
-import { Failure } from '../terminal/failure.ts';
 import {
   apiHost,
   counterHome,

@@ -1,9 +1,9 @@
 /** The channel settings that keep orderers of earlier versions out of a channel, and the checks for them. */
 import type { ClusterJson } from '../../api/formats/json-types.ts';
+import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { type VersionGate, versionGates } from '../../orderer/encoding/protocol-versions.ts';
-import { Failure } from '../terminal/failure.ts';
 
 export type LaterSetting = VersionGate['setting'];
 

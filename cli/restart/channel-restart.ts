@@ -36,6 +36,7 @@
  *    restart follows.
  */
 
+import { Failure } from '../../base/failure.ts';
 import { fromHex } from '../../base/text.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { operatorRestartBlock, type RestartChange } from '../../ledger/config/operator-restart.ts';
@@ -58,7 +59,6 @@ import {
   textOf,
 } from '../../orderer/restart/restart-plan.ts';
 import type { Answer, Step } from '../../orderer/restart/steps.ts';
-import { Failure } from '../terminal/failure.ts';
 import { ChainWait, type CommonChain, type WaitOptions } from './common-chain.ts';
 import { pause } from './contact.ts';
 import { refusalFailure } from './losses.ts';

@@ -12,6 +12,7 @@
  */
 
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { fromBase64, toHex } from '../../base/text.ts';
 import { configAt, configsUpTo } from '../../client/light/configs.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
@@ -20,7 +21,6 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
 import { refusalOf, textOf } from '../../orderer/restart/restart-plan.ts';
 import { headersPerAnswer } from '../../orderer/restart/steps.ts';
-import { Failure } from '../terminal/failure.ts';
 import { refusalFailure } from './losses.ts';
 import { takingOrders } from './own-orderer.ts';
 import type { ChainEnd, ChannelSurvey, Member, Shown, SurveyOptions } from './survey-types.ts';

@@ -1,4 +1,7 @@
 /** The wait before each step of a restart: until the remaining orderers of a channel have the same newest block. */
+
+import { Failure } from '../../base/failure.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
 import { isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
 import {
@@ -8,8 +11,6 @@ import {
 } from '../../orderer/restart/restart-plan.ts';
 import { isHybrid } from '../channel/counters.ts';
 import { isUnusableCounter } from '../supervisor/orderer-state.ts';
-import { Failure } from '../terminal/failure.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { idsOf } from './choose-chain.ts';
 import { pause } from './contact.ts';
 import { requireNoRivalTip, takingOrders } from './own-orderer.ts';

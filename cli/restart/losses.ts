@@ -1,5 +1,7 @@
 /** Tells the operator what a restart keeps and what it would lose, for REST and for Fabric. */
 import { Option } from 'commander';
+import { Failure } from '../../base/failure.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -7,9 +9,7 @@ import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
 import type { AcceptedLosses, Loss } from '../../orderer/restart/choose-blocks.ts';
 import type { RestartPlan } from '../../orderer/restart/restart-plan.ts';
-import { Failure } from '../terminal/failure.ts';
 import { parseOrdererId } from '../terminal/output.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 
 /** Limits the lines about one loss. A dry run prints all of them. */
 const linesMax = 50;

@@ -6,9 +6,10 @@
  * The salt of the restart block covers the processes of the survivors. A member signs that block once, when each
  * replica has either stated it or was given up, so that no quorum votes any more.
  */
+
+import { Failure } from '../../base/failure.ts';
 import { refusalOf, textOf } from '../../orderer/restart/restart-plan.ts';
 import type { Answer } from '../../orderer/restart/steps.ts';
-import { Failure } from '../terminal/failure.ts';
 import { refusalFailure } from './losses.ts';
 import type { ChannelSurvey, Member, SurveyOptions } from './survey-types.ts';
 

@@ -8,6 +8,7 @@
  * 4. Append the restart block, which begins a new epoch.
  */
 
+import { Failure, throwFailures } from '../../base/failure.ts';
 import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
 import type { RestartPlan } from '../../orderer/restart/restart-plan.ts';
 import {
@@ -17,7 +18,6 @@ import {
   requireRunningCounter,
   withNamedCounters,
 } from '../channel/counters.ts';
-import { Failure, throwFailures } from '../terminal/failure.ts';
 import type { ChannelRestart, CheckPlan } from './channel-restart.ts';
 import type { CommonChain } from './common-chain.ts';
 import { describeChanges, describePlan, lossFailure } from './losses.ts';

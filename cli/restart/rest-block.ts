@@ -1,5 +1,6 @@
 /** The restart of one channel of a REST network, whose block the administrator signs. */
 
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
@@ -12,7 +13,6 @@ import { isHybrid, type NamedCounters, requireRunningCounter } from '../channel/
 import { counterSourceOf, nameCounters } from '../channel/rest-counters.ts';
 import { findRoot } from '../client/chain-survey.ts';
 import { replaceMember } from '../members/consenter-change.ts';
-import { Failure } from '../terminal/failure.ts';
 import { ChannelRestart } from './channel-restart.ts';
 import type { CommonChain, WaitOptions } from './common-chain.ts';
 import { Contact, thisMachine } from './contact.ts';

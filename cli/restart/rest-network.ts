@@ -5,6 +5,7 @@
 import { readdirSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { haveSameConfig } from '../../ledger/config/operator-restart.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
@@ -36,7 +37,6 @@ import { channelUrl, type Network, ordererHome } from '../network/home.ts';
 import { readNewestConfig } from '../network/newest-config.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
-import { Failure } from '../terminal/failure.ts';
 import type { CommonChain } from './common-chain.ts';
 import {
   type ChannelToRestart,

@@ -5,6 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { withEnding } from '../../base/io/durable-write.ts';
 import { toHex } from '../../base/text.ts';
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
@@ -12,7 +13,6 @@ import { type Block, hashData, headerHash, parseBlock } from '../../ledger/block
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { Failure } from '../terminal/failure.ts';
 
 /** The simulator keeps the record in memory. */
 export type SignedRecord = Omit<SignedRestart, 'read' | 'forgetIfIn'>;

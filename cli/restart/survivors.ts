@@ -1,6 +1,8 @@
 /** Finds the orderers that are left for a restart. Any of them may have the newest block. */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { exitCodes, Failure } from '../../base/failure.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
 import { type Administration, findConsenter } from '../channel/administration.ts';
@@ -12,9 +14,7 @@ import { apiUrl, type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
 import { fetchOpening, watchStarts } from '../network/starting-orderers.ts';
 import { type OrdererState, waitForState } from '../supervisor/orderer-state.ts';
-import { exitCodes, Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { type Exclusions, openChannelRestart, type Survivor } from './rest-block.ts';
 
 /** Time for orderers that were started just now to respond. */

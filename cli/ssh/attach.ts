@@ -1,5 +1,6 @@
 /** `verbatim network attach`: takes over machines whose orderers were installed by hand, or restored from a backup. */
 import { randomBytes } from 'node:crypto';
+import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import type { Administration } from '../channel/administration.ts';
@@ -7,7 +8,6 @@ import { fetchConfig } from '../channel/config-change.ts';
 import { addressesAt } from '../consortium/own-card.ts';
 import { recordMachine } from '../members/addresses.ts';
 import { openNetwork } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { ask, findHost, onEach } from './connection.ts';
 import { chainOf, readSharedFiles } from './machines.ts';
 import { cardIn, requireOwnMachines } from './new-orderer.ts';

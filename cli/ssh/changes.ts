@@ -1,5 +1,6 @@
 /** Changes the orderers by the procedures of `members/`, and does their steps on other machines by ssh. */
 
+import { Failure } from '../../base/failure.ts';
 import { isSamePlace } from '../../ledger/config/addresses.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
@@ -14,7 +15,6 @@ import { rekeyOrderer } from '../members/rekey.ts';
 import { openNetwork } from '../network/home.ts';
 import { fetchNetworkState } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
-import { Failure } from '../terminal/failure.ts';
 import { ask } from './connection.ts';
 import { chainOf, copySharedFiles } from './machines.ts';
 import { adviseAbout, fetchCard, installAt, publicKeyIn } from './new-orderer.ts';

@@ -1,10 +1,10 @@
 /** Sends a request to another machine with the system's `ssh`, so that the user's keys, known hosts and jump hosts apply. */
 import { execFile } from 'node:child_process';
 import { isatty } from 'node:tty';
+import { Failure, throwFailures } from '../../base/failure.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { version } from '../../base/version.ts';
 import { requireHosts } from '../machine/addresses.ts';
-import { Failure, throwFailures } from '../terminal/failure.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { type Answer, type Message, parseAnswer, type Request } from './requests.ts';
 
 const outputBytesMax = 64 << 10;

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Failure } from '../../base/failure.ts';
 import { syncEntry } from '../../base/io/durable-folder.ts';
 import { version } from '../../base/version.ts';
 import { type Card, signCard } from '../../ledger/consortium/card.ts';
@@ -32,7 +33,6 @@ import { findOwnCard } from '../network/card-file.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { ownCardFile } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
-import { Failure } from '../terminal/failure.ts';
 import { chainOf } from './machines.ts';
 import { cardIn } from './new-orderer.ts';
 import {

@@ -1,6 +1,7 @@
 /** `verbatim network init --ssh`: founds a network from the cards of its machines, and installs them. */
 import { mkdir, rm } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { Failure } from '../../base/failure.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { useCredentials } from '../client/credentials.ts';
@@ -27,7 +28,6 @@ import {
 } from '../network/orderer-settings.ts';
 import { fetchChannelState } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
-import { Failure } from '../terminal/failure.ts';
 import { onEach } from './connection.ts';
 import { chainOf } from './machines.ts';
 import {

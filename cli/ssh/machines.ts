@@ -1,6 +1,7 @@
 /** The machines of a network that its administrator reaches by ssh: their list in `network.json`, and the files that all share. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
@@ -8,7 +9,6 @@ import { readTextFile } from '../../orderer/files/text-file.ts';
 import { withLock } from '../machine/processes.ts';
 import { readClients } from '../network/clients.ts';
 import { clientsFile, openNetwork, readGenesisFile } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
 import { ask, onEach } from './connection.ts';
 import { type SharedFiles, sharedNames } from './requests.ts';
 

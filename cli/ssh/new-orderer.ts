@@ -1,6 +1,7 @@
 /** The two steps of a new orderer on another machine: it makes its keys and shows its card, and is then installed. */
 import { createPublicKey } from 'node:crypto';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { addressesError, isSamePlace } from '../../ledger/config/addresses.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { type Card, parseCard } from '../../ledger/consortium/card.ts';
@@ -11,7 +12,6 @@ import { openNetwork, readGenesisFile } from '../network/home.ts';
 import { type PerConsenter, readSettings } from '../network/orderer-settings.ts';
 import { fetchChannelState } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
-import { Failure } from '../terminal/failure.ts';
 import { ask } from './connection.ts';
 import { chainOf, readSharedFiles } from './machines.ts';
 import type { Answer, CardRequest } from './requests.ts';

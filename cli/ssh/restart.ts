@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Administration } from '../channel/administration.ts';
 import { fetchConfig } from '../channel/config-change.ts';
@@ -16,7 +17,6 @@ import type { Survivor } from '../restart/rest-block.ts';
 import { type RestartOptions, restartNetwork } from '../restart/rest-network.ts';
 import { findSurvivors, waitForChannels } from '../restart/survivors.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
-import { Failure } from '../terminal/failure.ts';
 import { onEach } from './connection.ts';
 import { chainOf } from './machines.ts';
 import { adviseAbout, fetchCard, installAt, requireOwnMachines } from './new-orderer.ts';

@@ -1,4 +1,6 @@
 /** What a new orderer of an existing network needs beside its installation: its addresses, and the end of its predecessor. */
+
+import { Failure } from '../../base/failure.ts';
 import type { Addresses } from '../../ledger/config/addresses.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { unitName } from '../machine/unit.ts';
@@ -7,7 +9,6 @@ import type { JoiningOrderer, TypedOptions } from '../members/joining-folder.ts'
 import { addressFlags } from '../members/remote-steps.ts';
 import { apiUrl, type Network, openNetwork, transportPort } from '../network/home.ts';
 import { findSettings } from '../network/orderer-settings.ts';
-import { Failure } from '../terminal/failure.ts';
 import { ask, findHost, onEach } from './connection.ts';
 import { chainOf, requireMachines } from './machines.ts';
 

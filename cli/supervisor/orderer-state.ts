@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CounterJson } from '../../api/formats/json-types.ts';
+import { Failure } from '../../base/failure.ts';
 import { machine } from '../../base/limits/machine.ts';
-import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { StartProgress, type StartTask } from './start-progress.ts';
 

@@ -1,10 +1,10 @@
 /** Follows the starts of orderers, which can take minutes on a slow machine or with a long chain. */
 import type { ProgressJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
 import { readProcessStat } from '../machine/processes.ts';
 import { Progress } from '../terminal/progress.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
 
 /** A task of a start, and how far it has come. */
 export type StartTask = Pick<ProgressJson, 'task' | 'done'> & Partial<Pick<ProgressJson, 'total'>>;

@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Failure, throwFailures } from '../../base/failure.ts';
 import {
   exitReasonIn,
   type LaunchedProgram,
@@ -18,7 +19,6 @@ import { findLedgerProcess } from '../machine/orderer-folder.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { findPortConflict } from '../machine/ports.ts';
 import { findRunningPid, signalProcess, stopProcess, withLock } from '../machine/processes.ts';
-import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   describeStoppedCounter,
   launchCounter,

@@ -1,6 +1,6 @@
 /** Waits that print their progress. They time out after a fixed time, or after a time without progress. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Failure } from './failure.ts';
+import { Failure } from '../../base/failure.ts';
 
 /** Interval between two lines on standard error. */
 const reportIntervalMs = 5_000;

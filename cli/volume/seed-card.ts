@@ -1,5 +1,6 @@
 /** Makes the key of an orderer in its volume, and the card from which `verbatim network init` makes block 0. */
 import { chmodSync, existsSync } from 'node:fs';
+import { Failure } from '../../base/failure.ts';
 import { addressesError } from '../../ledger/config/addresses.ts';
 import { type Card, signCard } from '../../ledger/consortium/card.ts';
 import { parseCounter } from '../../ledger/counters.ts';
@@ -7,7 +8,6 @@ import { generateSigner } from '../../ledger/crypto/node.ts';
 import { keyFilesOf, loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { Failure } from '../terminal/failure.ts';
 import { newKeyFile, readSeedConfig, type SeedOptions } from './seed.ts';
 
 /** Keeps a key that exists. `entryFile`: what `verbatim counter seed` has written, if it exists. */

@@ -5,6 +5,7 @@
  */
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { syncEntry } from '../../base/io/durable-folder.ts';
 import { toHex } from '../../base/text.ts';
 import {
@@ -18,7 +19,6 @@ import { platformOf } from '../../counter/process/platform.ts';
 import { parseCounter } from '../../ledger/counters.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { Failure } from '../terminal/failure.ts';
 import type { SeedOptions, SeedResult } from './seed.ts';
 import { addRecordFor, seedIdFile } from './seed-records.ts';
 

@@ -5,8 +5,9 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { errorCode, Failure } from '../terminal/failure.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 
 /**
  * True if this call has created the record. Of all calls with one name, at most one does. If records can be read,

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { Failure } from '../../base/failure.ts';
 import { ArchiveReader, ArchiveWriter, type Contents } from '../../cli/backup/archive.ts';
 import { readChannel, readSmallFiles } from '../../cli/backup/restore.ts';
-import { Failure } from '../../cli/terminal/failure.ts';
 import { root } from '../support/sources.ts';
 
 const vector = readFileSync(join(root, 'test/vectors/released/format-7.backup'));

@@ -10,7 +10,7 @@ import {
   type InputOptions,
   readInputs,
 } from '../../cli/client/envelopes.ts';
-import { fileFailure } from '../../cli/terminal/failure.ts';
+import { fileFailure } from '../../cli/terminal/file-errors.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
   computeEnvelopeId,

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { exitCodes } from '../../cli/terminal/failure.ts';
+import { exitCodes } from '../../base/failure.ts';
 import { root } from '../support/sources.ts';
 
 const manual = readFileSync(join(root, 'docs/commands.md'), 'utf8');

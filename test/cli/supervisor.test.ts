@@ -5,6 +5,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
+import { throwFailures } from '../../base/failure.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { findNodeProcesses } from '../../cli/machine/processes.ts';
 import { fetchHealth, notReadyReasons } from '../../cli/network/health.ts';
@@ -18,7 +19,6 @@ import {
 } from '../../cli/network/home.ts';
 import { fetchChannelState, supervise } from '../../cli/network/orderers.ts';
 import { Supervisor } from '../../cli/supervisor/supervisor.ts';
-import { throwFailures } from '../../cli/terminal/failure.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { escapeForTerminal } from '../../cli/terminal/terminal-text.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 
 t.test('terminal text: control characters are escaped, and text is kept', async (t) => {
   const shown = (text: string): string => escapeForTerminal(Buffer.from(text));

@@ -2,13 +2,13 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
+import { exitCodes, Failure } from '../../base/failure.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
 import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { apiUrl, clientMsp, keyFile, type Provider } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
-import { exitCodes, Failure } from '../../cli/terminal/failure.ts';
 import { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';

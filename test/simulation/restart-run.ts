@@ -3,7 +3,7 @@
  * all orderers are killed, and so many lose their votes that no quorum is left. Then each answered transaction
  * must keep its place, or the restart must stop, name it, and change nothing.
  */
-import { Failure } from '../../cli/terminal/failure.ts';
+import { Failure } from '../../base/failure.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { SimulatedClients } from './clients.ts';
 import { scheduleFaults } from './faults.ts';

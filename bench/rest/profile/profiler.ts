@@ -5,8 +5,8 @@
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { join } from 'node:path';
+import { Failure } from '../../../base/failure.ts';
 import type { LaunchOptions } from '../../../cli/supervisor/supervisor.ts';
-import { Failure } from '../../../cli/terminal/failure.ts';
 import { readCpuTime, sum } from '../../harness/usage.ts';
 import { folderVariable, type ThreadNote } from './agent.ts';
 import { countSamples } from './stages.ts';

@@ -5,10 +5,10 @@
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Failure } from '../../../base/failure.ts';
 import { apiPort, type Network } from '../../../cli/network/home.ts';
 import { supervise } from '../../../cli/network/orderers.ts';
 import type { LaunchOptions } from '../../../cli/supervisor/supervisor.ts';
-import { Failure } from '../../../cli/terminal/failure.ts';
 import type { Timing } from '../../harness/measure.ts';
 import { formatCount, type Line, showProgress, type Text } from '../../harness/report.ts';
 import { describeRun, type Run } from '../conditions.ts';

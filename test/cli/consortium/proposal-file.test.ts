@@ -2,6 +2,7 @@
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { Failure } from '../../../base/failure.ts';
 import {
   decodeProposal,
   encodeProposal,
@@ -10,7 +11,6 @@ import {
 } from '../../../cli/consortium/proposal-file.ts';
 import { requireApproved, reviewProposal } from '../../../cli/consortium/review.ts';
 import { formatCard } from '../../../cli/network/card-file.ts';
-import { Failure } from '../../../cli/terminal/failure.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { approved, ProposedChain, parties } from './proposed-chain.ts';

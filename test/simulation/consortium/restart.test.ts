@@ -1,5 +1,6 @@
 /** A consortium restarts although one member lies in its answers and in the file. That is the member of orderer 4. */
 import t from 'tap';
+import { Failure } from '../../../base/failure.ts';
 import {
   completeBlock,
   findStatedBlocks,
@@ -7,7 +8,6 @@ import {
 } from '../../../cli/consortium/restart-parts.ts';
 import { type RestartTerms, readRestart } from '../../../cli/consortium/restart-terms.ts';
 import { Contact } from '../../../cli/restart/contact.ts';
-import { Failure } from '../../../cli/terminal/failure.ts';
 import { approvalBytes } from '../../../ledger/consortium/approvals.ts';
 import { changeState, forgeBlock, reportInstead, restartLies } from '../restart-lies.ts';
 import { SeededRandom } from '../seeded-random.ts';

@@ -1,6 +1,6 @@
 /** Shows data of others on a terminal, which would execute its control sequences. */
 import { isUtf8 } from 'node:buffer';
-import { markHiddenCharacters } from '../../base/hidden-characters.ts';
+import { markHiddenCharacters } from './hidden-characters.ts';
 
 const unsafeInBytes = /[^\t\n -~]/g;
 
