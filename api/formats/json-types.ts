@@ -281,6 +281,10 @@ export const faultModel = object({
   tolerance: described(text, 'Sentences that say which faults the channel tolerates.'),
 });
 
+/** True if the counter runs, but the config in force does not let the orderer vote with it. */
+export const isUnusableCounter = (counter: CounterJson | undefined): boolean =>
+  counter?.isReachable === true && counter.problem !== undefined;
+
 export type CounterJson = ValueOf<typeof counter>;
 const counter = object(
   {

@@ -26,7 +26,7 @@ import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { withLock } from '../machine/processes.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import { requireChannelName } from '../network/channels.ts';
-import { acceptLossOption, toAcceptedLosses } from '../restart/losses.ts';
+import { acceptLossOption, toAcceptedLosses } from '../restart/risks.ts';
 import { countersOption, exampleHelp, type FlagsOf } from '../terminal/output.ts';
 import { askYesOrNo } from '../terminal/question.ts';
 

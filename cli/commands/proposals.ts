@@ -14,7 +14,7 @@ import { applyRestart, approveRestart, proposeRestart, runRestart } from '../con
 import { describeApprovals, reviewOn } from '../consortium/review.ts';
 import { readMemberKey, signingCommand } from '../consortium/signer.ts';
 import { readCard } from '../network/card-file.ts';
-import { acceptLossOption } from '../restart/losses.ts';
+import { acceptLossOption } from '../restart/risks.ts';
 import { exampleHelp, integerParser, parseOrdererId } from '../terminal/output.ts';
 import { parseSettings, withFittingBatches } from './settings.ts';
 import { mspOption, readFingerprint, readPublicKey } from './writers.ts';

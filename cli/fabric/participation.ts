@@ -8,6 +8,7 @@ import type {
   VotedBlocksJson,
   WarningJson,
 } from '../../api/formats/json-types.ts';
+import { isUnusableCounter } from '../../api/formats/json-types.ts';
 import type { Check } from '../../api/port.ts';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
@@ -20,7 +21,6 @@ import { encodeList } from '../../ledger/envelope.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import type { CounterSource } from '../channel/counters.ts';
 import { formatAddress, parseAddress } from '../machine/addresses.ts';
-import { isUnusableCounter } from '../supervisor/orderer-state.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 
 /** Joining a channel creates its ledger. */

@@ -17,8 +17,9 @@ import type { NamedCounters } from '../channel/counters.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { ChannelRestart } from '../restart/channel-restart.ts';
 import type { CommonChain } from '../restart/common-chain.ts';
-import { prepareChannels, type RestartConsent, withPresentCounters } from '../restart/procedure.ts';
-import type { LocalCopies } from '../restart/risks.ts';
+import { withPresentCounters } from '../restart/present-counters.ts';
+import { prepareChannels, type RestartConsent } from '../restart/procedure.ts';
+import { type LocalCopies, localRisksOf } from '../restart/risks.ts';
 import type { Member } from '../restart/survey-types.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { clientOf, signBlock } from './restart-block.ts';
@@ -60,13 +61,13 @@ export async function restartChannel(options: RestartOptions): Promise<string | 
   if (first === undefined) return undefined;
   await requireSigners(options, first);
   const config = fabricConfigOfBlock(nodeCrypto, first.config.bytes);
-  const copies = options.findCopies?.(config) ?? { folders: [], lost: [] };
+  const localRisks = options.findCopies && localRisksOf(options.findCopies(config));
   const peers = await connectToPeers(config, first.height, options, (blocks) =>
     copy(options, first, blocks),
   );
   const prepared = await prepareChannels(
     { ...options, lostOption: '--without', print: console.log, risks: listRisks(first), peers },
-    [{ restart, chain: first, ...copies }],
+    [{ restart, chain: first, localRisks }],
   ).finally(peers.close);
   if (typeof prepared === 'string') return prepared;
   const { chain } = prepared[0]!;

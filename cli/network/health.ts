@@ -8,9 +8,9 @@ import type {
   ProblemJson,
 } from '../../api/formats/json-types.ts';
 import * as schemas from '../../api/formats/json-types.ts';
+import { isUnusableCounter } from '../../api/formats/json-types.ts';
 import { defaultFetch, ResponseError, readBody, request } from '../../client/request.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
-import { isUnusableCounter } from '../supervisor/orderer-state.ts';
 
 /** After this time, an orderer counts as unreachable. */
 export const requestTimeoutMs = 2_000;

@@ -1,5 +1,6 @@
 /** The wait before each step of a restart: until the remaining orderers of a channel have the same newest block. */
 
+import { isUnusableCounter } from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
 import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
@@ -9,8 +10,6 @@ import {
   refusalsMax,
   type StoppedChannel,
 } from '../../orderer/restart/restart-plan.ts';
-import { isHybrid } from '../channel/counters.ts';
-import { isUnusableCounter } from '../supervisor/orderer-state.ts';
 import { idsOf } from './choose-chain.ts';
 import { pause } from './contact.ts';
 import { requireNoRivalTip, takingOrders } from './own-orderer.ts';
@@ -204,7 +203,9 @@ function judgeVoting(
   const { n, b, quorum } = config.faultModel;
   const states = members.map(({ state }) => state);
   const voters = states.filter(
-    (each) => !each.isRecovering && !(isHybrid(config) && isUnusableCounter(each.counter)),
+    (each) =>
+      !each.isRecovering &&
+      !(config.faultModel.name === 'hybrid' && isUnusableCounter(each.counter)),
   ).length;
   const witnesses = states.filter(({ hasVotingQuorum }) => hasVotingQuorum).length;
   const isWitnessed =

@@ -9,6 +9,7 @@ import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { openLedgerReader, readDurableHeight } from '../../ledger/store/ledger-reader.ts';
+import type { RestartPoint } from './procedure.ts';
 
 /** `config`: the one in force after its newest block. */
 export type LaterLedger = {
@@ -16,9 +17,6 @@ export type LaterLedger = {
   readonly height: number;
   readonly config: ChannelConfig;
 };
-
-/** Where a restart continues: after `height` blocks, under `config`. */
-export type RestartPoint = { readonly config: ChannelConfig; readonly height: number };
 
 /** These folders of a channel, and those into which `verbatim restore` has moved their earlier ledgers. */
 export const withReplacedLedgers = (folders: readonly string[]): string[] =>

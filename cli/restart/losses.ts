@@ -1,5 +1,4 @@
 /** Tells the operator what a restart keeps and what it would lose, for REST and for Fabric. */
-import { Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toHex } from '../../base/text.ts';
@@ -7,24 +6,11 @@ import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
-import type { AcceptedLosses, Loss } from '../../orderer/restart/choose-blocks.ts';
+import type { Loss } from '../../orderer/restart/choose-blocks.ts';
 import type { RestartPlan } from '../../orderer/restart/restart-plan.ts';
-import { parseOrdererId } from '../terminal/output.ts';
 
 /** Limits the lines about one loss. A dry run prints all of them. */
 const linesMax = 50;
-
-export const acceptLossOption = () =>
-  new Option(
-    '--accept-loss [consenters...]',
-    'go on although transactions that these consenters may have answered cannot be kept; without numbers, accept any loss',
-  ).argParser((text: string, others: true | readonly number[] | undefined) => [
-    ...(others === true || others === undefined ? [] : others),
-    parseOrdererId(text),
-  ]);
-
-export const toAcceptedLosses = (flag: true | readonly number[] = []): AcceptedLosses =>
-  flag === true ? 'all' : flag;
 
 /** One line for the kept blocks, and some for each loss. Empty if the journals have nothing to add. */
 export function describePlan(

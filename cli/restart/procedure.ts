@@ -1,6 +1,6 @@
 /**
  * The restart of channels in which too many orderers are lost or have lost their votes, for REST networks
- * (`rest-network.ts`), consortia (`cli/consortium/restart-survivor.ts`) and Fabric's (`cli/fabric/restart.ts`):
+ * (`cli/restart/rest-network.ts`), consortia (`cli/consortium/restart-survivor.ts`) and Fabric's (`cli/fabric/restart.ts`):
  *
  * 1. Print what the restart would give up. Stop at each loss that the operator has not accepted.
  * 2. Copy the certified blocks that only peers have.
@@ -9,24 +9,39 @@
  */
 
 import { Failure, throwFailures } from '../../base/failure.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
 import type { RestartPlan } from '../../orderer/restart/restart-plan.ts';
-import {
-  type CounterHolder,
-  hasSameKey,
-  type NamedCounters,
-  requireRunningCounter,
-  withNamedCounters,
-} from '../channel/counters.ts';
 import type { ChannelRestart, CheckPlan } from './channel-restart.ts';
 import type { CommonChain } from './common-chain.ts';
 import { describeChanges, describePlan, lossFailure } from './losses.ts';
-import { describeRisks, findAbandonedLedgers, generalRisks, type LocalCopies } from './risks.ts';
-import type { Member } from './survey-types.ts';
 
-export type ChannelToRestart = LocalCopies & {
+/** These hold for every restart, because later blocks may exist on other machines. */
+export const generalRisks = [
+  'If later blocks were ordered that none of these orderers still has, as after a restore of all of them, those blocks are abandoned. Their transactions are lost, their receipts no longer match the chain, and new blocks get their numbers.',
+  'Changes of the config in such blocks are undone: keys that they removed are valid again.',
+];
+
+/** Where a restart continues: after `height` blocks, under `config`. */
+export type RestartPoint = { readonly config: ChannelConfig; readonly height: number };
+
+/** What the ledgers on the operator's machine show about blocks that a restart at this point abandons. */
+export type LocalRisks = {
+  /** Lines for the operator. */
+  describe(point: RestartPoint): Promise<string[]>;
+  /** A problem for each orderer that is named as lost and has blocks after `point`, unless that loss is accepted. */
+  findAbandonedLedgers(
+    point: RestartPoint,
+    accepted: AcceptedLosses,
+    lostOption: string,
+  ): Promise<string[]>;
+};
+
+export type ChannelToRestart = {
   readonly restart: ChannelRestart;
   readonly chain: CommonChain;
+  /** Undefined if this machine has no files of the channel. */
+  readonly localRisks?: LocalRisks | undefined;
 };
 
 /** `chain` is undefined if the channel has begun to order meanwhile. */
@@ -120,6 +135,7 @@ async function showPlan(
   hasChanged: boolean,
 ): Promise<Failure[]> {
   const { config, height, laggards } = channel.chain;
+  const { localRisks } = channel;
   const { choice } = channel.restart.surveyor;
   for (const { id } of laggards.filter(({ end }) => end && choice.isOutside(end, channel.chain)))
     print(
@@ -127,58 +143,18 @@ async function showPlan(
     );
   const peerHeight = hasChanged ? 0 : (peers?.height ?? 0);
   print(describePlan(config.channel, plan, isDryRun).join('\n'));
-  print(
-    await describeRisks(channel, {
-      config,
-      height: Math.max(height + plan.kept.length, peerHeight),
-    }),
-  );
+  const point = { config, height: Math.max(height + plan.kept.length, peerHeight) };
+  const place = `The restart will continue after block ${point.height - 1} of channel "${config.channel}".`;
+  print([place, ...((await localRisks?.describe(point)) ?? [])].join('\n'));
   // The blocks of the journals do not make up for those in a lost orderer's ledger: a liar may have reported others.
   const certified = { config, height: Math.max(height, peerHeight) };
-  const problems = await findAbandonedLedgers(channel, certified, acceptedLosses, lostOption);
-  const failures = problems.map(
+  const problems = await localRisks?.findAbandonedLedgers(certified, acceptedLosses, lostOption);
+  const failures = (problems ?? []).map(
     (each) => new Failure('unverified', `${each} ${describeChanges(hasChanged)}`),
   );
   // If a peer is ahead, its blocks may settle a conflict of the journals. The plan is checked again after the copy.
   if (!plan.mayGoOn && peerHeight <= height) failures.push(lossFailure(plan.losses, hasChanged));
   return failures;
-}
-
-/**
- * Gives each entry the counter that its orderer reports, in the fault model `hybrid`. If an orderer does not report
- * the expected key, its entry stays as it is, because a liar must not stop the restart. Throws a Failure if that
- * happens to more than `tolerated` orderers, or to one with a newly named key, which the operator may have mistyped.
- * Orderers that `--accept-loss` names by number are exempt.
- */
-export async function withPresentCounters<Entry extends CounterHolder>(
-  entries: readonly Entry[],
-  named: NamedCounters,
-  members: readonly Member[],
-  accepted: AcceptedLosses,
-  tolerated = 0,
-): Promise<Entry[]> {
-  const failures = new Map<number, Failure>();
-  const present = await Promise.all(
-    withNamedCounters(entries, named).map(async (entry, index) => {
-      const member = members.find(({ id }) => id === entry.id);
-      if (member === undefined) return entry;
-      const fetchCounter = async () =>
-        (await member.ask({ kind: 'state' }).catch(() => member)).state?.counter;
-      const counter = await requireRunningCounter(
-        { ...member, fetchCounter },
-        entry.counter!,
-      ).catch((error) => {
-        if (accepted !== 'all' && accepted.includes(entry.id)) return;
-        if (!hasSameKey(entry.counter, entries[index]!.counter)) throw error;
-        failures.set(entry.id, error);
-      });
-      return { ...entry, counter: counter ?? entry.counter };
-    }),
-  );
-  if (failures.size > tolerated) throwFailures([...failures.values()]);
-  for (const id of failures.keys())
-    console.error(`Orderer ${id} does not report its counter, and will not vote without it.`);
-  return present;
 }
 
 /** Prints each text only once. The plan is shown again after each round of kept blocks, and is mostly the same. */

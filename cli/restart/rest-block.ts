@@ -16,7 +16,7 @@ import { replaceMember } from '../members/consenter-change.ts';
 import { ChannelRestart } from './channel-restart.ts';
 import type { CommonChain, WaitOptions } from './common-chain.ts';
 import { Contact, thisMachine } from './contact.ts';
-import { withPresentCounters } from './procedure.ts';
+import { withPresentCounters } from './present-counters.ts';
 import { restLine } from './rest-line.ts';
 import { SignedRestart } from './signed-restart.ts';
 import { Surveyor } from './survey.ts';

@@ -38,15 +38,15 @@ import { readNewestConfig } from '../network/newest-config.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import type { CommonChain } from './common-chain.ts';
+import { withPresentCounters } from './present-counters.ts';
 import {
   type ChannelToRestart,
   type PreparedChannel,
   prepareChannels,
   type RestartConsent,
-  withPresentCounters,
 } from './procedure.ts';
 import { createRestartBlock, openChannelRestart, takesOnlyFiles } from './rest-block.ts';
-import type { LocalCopies } from './risks.ts';
+import { type LocalCopies, localRisksOf } from './risks.ts';
 import { SignedRestart } from './signed-restart.ts';
 import type { Member } from './survey-types.ts';
 import { findSurvivors, waitForChannels } from './survivors.ts';
@@ -122,8 +122,9 @@ async function restartChannels(
         await withPresentCounters(config.consenters, named, members, acceptedLosses, tolerated);
       }
       const chain = await restart.findChain();
-      if (chain)
-        channels.push({ name, restart, chain, ...findCopies(left, name, chain.config, lost) });
+      if (chain === undefined) return;
+      const localRisks = localRisksOf(findCopies(left, name, chain.config, lost));
+      channels.push({ name, restart, chain, localRisks });
     },
   );
   if (counters !== undefined && named === undefined && options.cards === undefined)

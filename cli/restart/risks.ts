@@ -1,8 +1,24 @@
 /** Tells the operator what the restart of a channel gives up, as far as the files on this machine show it. */
+
+import { Option } from 'commander';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
-import { findLaterLedger, type RestartPoint, withReplacedLedgers } from './later-ledgers.ts';
+import { parseOrdererId } from '../terminal/output.ts';
+import { findLaterLedger, withReplacedLedgers } from './later-ledgers.ts';
+import type { LocalRisks, RestartPoint } from './procedure.ts';
 import { describeUndoneChanges } from './undone-changes.ts';
+
+export const acceptLossOption = () =>
+  new Option(
+    '--accept-loss [consenters...]',
+    'go on although transactions that these consenters may have answered cannot be kept; without numbers, accept any loss',
+  ).argParser((text: string, others: true | readonly number[] | undefined) => [
+    ...(others === true || others === undefined ? [] : others),
+    parseOrdererId(text),
+  ]);
+
+export const toAcceptedLosses = (flag: true | readonly number[] = []): AcceptedLosses =>
+  flag === true ? 'all' : flag;
 
 /** What this machine has of a channel. The lists are empty if the orderers run on other machines. */
 export type LocalCopies = {
@@ -18,17 +34,14 @@ export type LocalCopies = {
   readonly recordedConfig?: ChannelConfig | undefined;
 };
 
-/** These hold for every restart, because later blocks may exist on other machines. */
-export const generalRisks = [
-  'If later blocks were ordered that none of these orderers still has, as after a restore of all of them, those blocks are abandoned. Their transactions are lost, their receipts no longer match the chain, and new blocks get their numbers.',
-  'Changes of the config in such blocks are undone: keys that they removed are valid again.',
-];
+export const localRisksOf = (copies: LocalCopies): LocalRisks => ({
+  describe: (point) => describeRisks(copies, point),
+  findAbandonedLedgers: (...args) => findAbandonedLedgers(copies, ...args),
+});
 
-export async function describeRisks(copies: LocalCopies, point: RestartPoint): Promise<string> {
-  const { config, height } = point;
-  const lines = [
-    `The restart will continue after block ${height - 1} of channel "${config.channel}".`,
-  ];
+async function describeRisks(copies: LocalCopies, point: RestartPoint): Promise<string[]> {
+  const { height } = point;
+  const lines: string[] = [];
   const later = await findLaterLedger(withReplacedLedgers(copies.folders), point);
   if (later !== undefined) {
     const last = later.height - 1;
@@ -37,12 +50,10 @@ export async function describeRisks(copies: LocalCopies, point: RestartPoint): P
       `It abandons ${blocks}, which the ledger in ${later.folder} has. Keep that folder: it may have the only copy.`,
     );
   }
-  lines.push(...describeUndoneChanges(point, [later?.config, copies.recordedConfig]));
-  return lines.join('\n');
+  return [...lines, ...describeUndoneChanges(point, [later?.config, copies.recordedConfig])];
 }
 
-/** A problem for each orderer that is named as lost and has blocks after `point`, unless that loss is accepted. */
-export async function findAbandonedLedgers(
+async function findAbandonedLedgers(
   { lost }: LocalCopies,
   point: RestartPoint,
   acceptedLosses: AcceptedLosses,

@@ -13,11 +13,9 @@ import { type Block, hashData, headerHash, parseBlock } from '../../ledger/block
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import type { SignedRecord } from './survey-types.ts';
 
-/** The simulator keeps the record in memory. */
-export type SignedRecord = Omit<SignedRestart, 'read' | 'forgetIfIn'>;
-
-export class SignedRestart {
+export class SignedRestart implements SignedRecord {
   readonly #home: string;
   readonly file: string;
 
@@ -28,7 +26,6 @@ export class SignedRestart {
     this.file = withEnding(join(home, name), '.block');
   }
 
-  /** The block, if it follows the one with this hash. */
   find(tip: string): Uint8Array | undefined {
     const bytes = this.read();
     return bytes && toHex(parseBlock(bytes)!.header.previousHash) === tip ? bytes : undefined;

@@ -4,7 +4,16 @@ import type { VerifiedConfig } from '../../client/light/configs.ts';
 import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
 import type { RestartPeer } from '../../orderer/restart/restart-plan.ts';
 import type { Contact, Machine } from './contact.ts';
-import type { SignedRecord } from './signed-restart.ts';
+
+/** Remembers the restart block that the administrator has signed, until all orderers have it. */
+export type SignedRecord = {
+  /** Where it is kept, for messages. */
+  readonly file: string;
+  /** The block, if it follows the one with this hash. */
+  find(tip: string): Uint8Array | undefined;
+  remember(block: Uint8Array): Promise<void>;
+  forget(): Promise<void>;
+};
 
 /** The verified end of a chain. `tip` is the hash of `newestBlock`, in hex. */
 export type ChainEnd = {

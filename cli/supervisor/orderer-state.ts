@@ -1,7 +1,6 @@
 /** The state of an orderer of either kind, and the wait for another state. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { CounterJson } from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
 import { machine } from '../../base/limits/machine.ts';
 import { Progress } from '../terminal/progress.ts';
@@ -32,10 +31,6 @@ export type OrdererState = {
 };
 
 export const isReady = ({ state }: OrdererState): boolean => state === 'ready';
-
-/** True if the counter runs, but the config in force does not let the orderer vote with it. */
-export const isUnusableCounter = (counter: CounterJson | undefined): boolean =>
-  counter?.isReachable === true && counter.problem !== undefined;
 
 export const describeState = (id: number, { state, why }: OrdererState): string =>
   `Orderer ${id} is ${state}: ${why}`;

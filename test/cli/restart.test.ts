@@ -39,8 +39,6 @@ async function restart(scenario: Scenario) {
     stopped.push({
       restart: administrator.open(scenario.acceptedLosses),
       chain,
-      folders: [],
-      lost: [],
     });
     clocks.push(() => simulated.advance(5));
   }

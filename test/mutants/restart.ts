@@ -404,10 +404,10 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M805',
     bug: 'stops for a liar that says it lacks its counter',
-    file: 'cli/restart/procedure',
+    file: 'cli/restart/present-counters',
     was: 'failures.size > tolerated',
     becomes: 'failures.size > 0',
-    tests: ['simulation/restart-liars'],
+    tests: ['cli/present-counters'],
   },
   {
     id: 'M806',

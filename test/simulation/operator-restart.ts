@@ -7,8 +7,8 @@ import { ChannelRestart } from '../../cli/restart/channel-restart.ts';
 import type { CommonChain } from '../../cli/restart/common-chain.ts';
 import { Contact, type Line, type Machine, pause } from '../../cli/restart/contact.ts';
 import { type PreparedChannel, prepareChannels } from '../../cli/restart/procedure.ts';
-import type { SignedRecord } from '../../cli/restart/signed-restart.ts';
 import { Surveyor } from '../../cli/restart/survey.ts';
+import type { SignedRecord } from '../../cli/restart/survey-types.ts';
 import { rootOf } from '../../client/light/configs.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { claimMessage } from '../../ledger/claim.ts';
@@ -96,7 +96,7 @@ export class SimulatedAdministrator {
     const print = (text: string) => this.printed.push(text);
     const prepared = await prepareChannels(
       { acceptedLosses, isDryRun: false, lostOption: '--replace', print, risks: [] },
-      [{ restart, chain: first, folders: [], lost: [] }],
+      [{ restart, chain: first }],
     );
     const { chain, checkPlan } = prepared[0] as PreparedChannel;
     if (typeof chain !== 'object') return 'nothing';
