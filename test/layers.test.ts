@@ -196,6 +196,9 @@ const layers: Readonly<Record<string, Rule>> = {
     ],
     types: [...services, 'orderer/catch-up/'],
   },
+  'orderer/restart/operator/': {
+    imports: [...formats, 'ledger/crypto/', 'orderer/restart/', 'client/', 'api/formats/'],
+  },
   'orderer/restart/': {
     imports: [...formats, 'orderer/blocks/', 'orderer/signing/'],
     types: [...services, 'orderer/channel/', ...apiTypes],

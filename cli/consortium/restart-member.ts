@@ -8,7 +8,7 @@ import { parseBlock } from '../../ledger/block.ts';
 import { channelConfig, orderOf } from '../../ledger/config/config.ts';
 import { approvalBytes } from '../../ledger/consortium/approvals.ts';
 import { equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
-import { generalRisks } from '../restart/procedure.ts';
+import { generalRisks } from '../../orderer/restart/operator/procedure.ts';
 import type { SignedRestart } from '../restart/signed-restart.ts';
 import { type Chain, refusal } from './chains.ts';
 import { findStatedBlocks, type StatedBlock, signingOf, withSignature } from './restart-parts.ts';

@@ -21,7 +21,7 @@ import { concat, empty, toUtf8 } from '../../ledger/protobuf.ts';
 import { encodeMessage, type Fields, readCanonical } from '../../ledger/protobuf-messages.ts';
 import { followConfigs } from '../../ledger/verify/anchor.ts';
 import { auditHeader } from '../../ledger/verify/audit.ts';
-import type { ChainEnd } from '../restart/survey-types.ts';
+import type { ChainEnd } from '../../orderer/restart/operator/survey-types.ts';
 import { type Chain, refusal } from './chains.ts';
 import {
   draftBlock,

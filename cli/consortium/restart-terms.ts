@@ -18,7 +18,11 @@ import { proposalId, termsBytesMax } from '../../ledger/consortium/terms.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
 import { encodeMessage, readCanonical } from '../../ledger/protobuf-messages.ts';
-import type { ChainEnd, ChannelSurvey, Member } from '../restart/survey-types.ts';
+import type {
+  ChainEnd,
+  ChannelSurvey,
+  Member,
+} from '../../orderer/restart/operator/survey-types.ts';
 import { type Chain, nonceFor, refusal } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';
 import { formatTime, listNames } from './wording.ts';

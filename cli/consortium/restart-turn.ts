@@ -1,10 +1,10 @@
 import { equalBytes } from '../../ledger/protobuf.ts';
+import type { ChannelRestart } from '../../orderer/restart/operator/channel-restart.ts';
+import type { CommonChain } from '../../orderer/restart/operator/common-chain.ts';
+import { describePlan } from '../../orderer/restart/operator/losses.ts';
+import { prepareChannels } from '../../orderer/restart/operator/procedure.ts';
+import type { ChainEnd } from '../../orderer/restart/operator/survey-types.ts';
 import type { RestartPlan } from '../../orderer/restart/restart-plan.ts';
-import type { ChannelRestart } from '../restart/channel-restart.ts';
-import type { CommonChain } from '../restart/common-chain.ts';
-import { describePlan } from '../restart/losses.ts';
-import { prepareChannels } from '../restart/procedure.ts';
-import type { ChainEnd } from '../restart/survey-types.ts';
 import { refusal } from './chains.ts';
 import { noteLoss } from './restart-losses.ts';
 import { findSilent } from './restart-member.ts';

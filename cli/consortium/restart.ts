@@ -8,6 +8,7 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { findSigner, loadOrdererKeys } from '../../orderer/files/identity.ts';
+import { Contact, thisMachine } from '../../orderer/restart/operator/contact.ts';
 import {
   findOwnAnchor,
   readAnchorFile,
@@ -19,7 +20,6 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { channelUrl, networkHome } from '../network/home.ts';
-import { Contact, thisMachine } from '../restart/contact.ts';
 import { memberLine } from '../restart/rest-line.ts';
 import { toAcceptedLosses } from '../restart/risks.ts';
 import { SignedRestart } from '../restart/signed-restart.ts';

@@ -24,11 +24,11 @@ import {
   withoutSignatures,
 } from '../../orderer/restart/certify-blocks.ts';
 import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
+import { refusalTimeoutMs } from '../../orderer/restart/operator/channel-restart.ts';
+import type { CommonChain } from '../../orderer/restart/operator/common-chain.ts';
+import { refusalFailure } from '../../orderer/restart/operator/losses.ts';
+import type { Member } from '../../orderer/restart/operator/survey-types.ts';
 import { dissentersMax, refusalsMax } from '../../orderer/restart/restart-plan.ts';
-import { refusalTimeoutMs } from '../restart/channel-restart.ts';
-import type { CommonChain } from '../restart/common-chain.ts';
-import { refusalFailure } from '../restart/losses.ts';
-import type { Member } from '../restart/survey-types.ts';
 import { repeatUntil } from '../terminal/progress.ts';
 import type { ParticipationClient } from './participation.ts';
 import { requireChosenKeys } from './restart-counters.ts';

@@ -9,8 +9,8 @@ import { parseBlock } from '../../ledger/block.ts';
 import { encodeList, splitList } from '../../ledger/envelope.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { withoutSignatures } from '../../orderer/restart/certify-blocks.ts';
+import type { ChannelOptions } from '../../orderer/restart/operator/channel-restart.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import type { ChannelOptions } from '../restart/channel-restart.ts';
 
 /** What earlier operators have signed: voted blocks, as a list, or the restart block. */
 export function readBlockFile(file: string | undefined) {

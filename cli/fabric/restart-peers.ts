@@ -3,7 +3,7 @@
 import { Failure } from '../../base/failure.ts';
 import type { DeliverClient } from '../../fabric/channels/deliver-client.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
-import type { PeerChains } from '../restart/procedure.ts';
+import type { PeerChains } from '../../orderer/restart/operator/procedure.ts';
 import { Progress } from '../terminal/progress.ts';
 import type { AdminTls, ParticipationClient } from './participation.ts';
 import { connectToPeer, type PeerAccess, readPeerBlocks } from './peer-blocks.ts';

@@ -9,7 +9,7 @@ import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { openLedgerReader, readDurableHeight } from '../../ledger/store/ledger-reader.ts';
-import type { RestartPoint } from './procedure.ts';
+import type { RestartPoint } from '../../orderer/restart/operator/procedure.ts';
 
 /** `config`: the one in force after its newest block. */
 export type LaterLedger = {

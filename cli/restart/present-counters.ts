@@ -1,6 +1,7 @@
 /** Chooses the counters that a restart block lists in the fault model `hybrid`. */
 import { type Failure, throwFailures } from '../../base/failure.ts';
 import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
+import type { Member } from '../../orderer/restart/operator/survey-types.ts';
 import {
   type CounterHolder,
   hasSameKey,
@@ -8,7 +9,6 @@ import {
   requireRunningCounter,
   withNamedCounters,
 } from '../channel/counters.ts';
-import type { Member } from './survey-types.ts';
 
 /**
  * Gives each entry the counter that its orderer reports, in the fault model `hybrid`. If an orderer does not report

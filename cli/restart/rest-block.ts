@@ -6,6 +6,11 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { configsUpTo } from '../../ledger/verify/anchor.ts';
+import { ChannelRestart } from '../../orderer/restart/operator/channel-restart.ts';
+import type { CommonChain, WaitOptions } from '../../orderer/restart/operator/common-chain.ts';
+import { Contact, thisMachine } from '../../orderer/restart/operator/contact.ts';
+import { Surveyor } from '../../orderer/restart/operator/survey.ts';
+import type { SurveyOptions } from '../../orderer/restart/operator/survey-types.ts';
 import { dissentersMax } from '../../orderer/restart/restart-plan.ts';
 import type { Administration } from '../channel/administration.ts';
 import { findAdministrator, loadAdministratorKeys } from '../channel/config-change.ts';
@@ -13,14 +18,9 @@ import { isHybrid, type NamedCounters, requireRunningCounter } from '../channel/
 import { counterSourceOf, nameCounters } from '../channel/rest-counters.ts';
 import { findRoot } from '../client/chain-survey.ts';
 import { replaceMember } from '../members/consenter-change.ts';
-import { ChannelRestart } from './channel-restart.ts';
-import type { CommonChain, WaitOptions } from './common-chain.ts';
-import { Contact, thisMachine } from './contact.ts';
 import { withPresentCounters } from './present-counters.ts';
 import { restLine } from './rest-line.ts';
 import { SignedRestart } from './signed-restart.ts';
-import { Surveyor } from './survey.ts';
-import type { SurveyOptions } from './survey-types.ts';
 
 /** An orderer that is left. `url`: the base URL of the channel there. */
 export type Survivor = { readonly id: number; readonly url: string };

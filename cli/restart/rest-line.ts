@@ -9,10 +9,10 @@ import type { Signer } from '../../ledger/crypto-interface.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
 import { approveBlocks } from '../../orderer/restart/block-keeper.ts';
+import { type Line, stepTimeoutMs } from '../../orderer/restart/operator/contact.ts';
 import type { Answer, Step } from '../../orderer/restart/steps.ts';
 import { fetchReport } from '../client/installations.ts';
 import { fetchChain, fetchCluster, fetchHealth } from '../network/health.ts';
-import { type Line, stepTimeoutMs } from './contact.ts';
 
 const responseBytesMax = 150 << 20;
 /** Without the role operator, a channel that is not `hardened` can still be restarted by a file. */

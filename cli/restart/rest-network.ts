@@ -9,6 +9,14 @@ import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { haveSameConfig } from '../../ledger/config/operator-restart.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
+import type { CommonChain } from '../../orderer/restart/operator/common-chain.ts';
+import {
+  type ChannelToRestart,
+  type PreparedChannel,
+  prepareChannels,
+  type RestartConsent,
+} from '../../orderer/restart/operator/procedure.ts';
+import type { Member } from '../../orderer/restart/operator/survey-types.ts';
 import { dissentersMax, refusalsMax } from '../../orderer/restart/restart-plan.ts';
 import { type Administration, accessTo, type Survey } from '../channel/administration.ts';
 import { fetchConfig } from '../channel/config-change.ts';
@@ -37,18 +45,10 @@ import { channelUrl, type Network, ordererHome } from '../network/home.ts';
 import { readNewestConfig } from '../network/newest-config.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
-import type { CommonChain } from './common-chain.ts';
 import { withPresentCounters } from './present-counters.ts';
-import {
-  type ChannelToRestart,
-  type PreparedChannel,
-  prepareChannels,
-  type RestartConsent,
-} from './procedure.ts';
 import { createRestartBlock, openChannelRestart, takesOnlyFiles } from './rest-block.ts';
 import { type LocalCopies, localRisksOf } from './risks.ts';
 import { SignedRestart } from './signed-restart.ts';
-import type { Member } from './survey-types.ts';
 import { findSurvivors, waitForChannels } from './survivors.ts';
 
 /** An orderer reads this file in its folder when it starts. */

@@ -3,9 +3,9 @@
 import { Option } from 'commander';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
+import type { LocalRisks, RestartPoint } from '../../orderer/restart/operator/procedure.ts';
 import { parseOrdererId } from '../terminal/output.ts';
 import { findLaterLedger, withReplacedLedgers } from './later-ledgers.ts';
-import type { LocalRisks, RestartPoint } from './procedure.ts';
 import { describeUndoneChanges } from './undone-changes.ts';
 
 export const acceptLossOption = () =>

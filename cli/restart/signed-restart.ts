@@ -12,8 +12,8 @@ import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts'
 import { type Block, hashData, headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import type { SignedRecord } from '../../orderer/restart/operator/survey-types.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import type { SignedRecord } from './survey-types.ts';
 
 export class SignedRestart implements SignedRecord {
   readonly #home: string;

@@ -2,8 +2,8 @@
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { RestartPoint } from '../../orderer/restart/operator/procedure.ts';
 import { describeWriters } from '../channel/writers.ts';
-import type { RestartPoint } from './procedure.ts';
 
 /** `known`: configs of the channel from elsewhere than its orderers. Empty if none of them is later than `point`. */
 export function describeUndoneChanges(

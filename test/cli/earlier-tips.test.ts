@@ -2,11 +2,11 @@
 
 import t from 'tap';
 import { toBase64, toHex } from '../../base/text.ts';
-import { readEarlierTips } from '../../cli/restart/choose-chain.ts';
-import type { Shown } from '../../cli/restart/survey-types.ts';
 import { encodeBlock, headerHash } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { empty } from '../../ledger/protobuf.ts';
+import { readEarlierTips } from '../../orderer/restart/operator/choose-chain.ts';
+import type { Shown } from '../../orderer/restart/operator/survey-types.ts';
 import { headersPerAnswer } from '../../orderer/restart/steps.ts';
 
 t.test('restart: reads the headers of a long chain as far as any holder serves them', async (t) => {

@@ -5,7 +5,7 @@ import {
   type PeerChains,
   prepareChannels,
   type RestartConsent,
-} from '../../cli/restart/procedure.ts';
+} from '../../orderer/restart/operator/procedure.ts';
 import { startChannel } from '../simulation/restart-scenario.ts';
 
 type Scenario = Partial<RestartConsent> & {

@@ -13,7 +13,7 @@ export const consortiumRestartBugs: readonly Mutant[] = [
   {
     id: 'M1061',
     bug: 'states a restart block while another survivor still votes',
-    file: 'cli/restart/own-orderer',
+    file: 'orderer/restart/operator/own-orderer',
     was: 'state.hasStopped === true',
     becomes: 'true',
     tests: ['simulation/consortium/restart'],
@@ -21,7 +21,7 @@ export const consortiumRestartBugs: readonly Mutant[] = [
   {
     id: 'M1062',
     bug: 'copies a chain while another member follows a rival',
-    file: 'cli/restart/own-orderer',
+    file: 'orderer/restart/operator/own-orderer',
     was: 'rival === undefined',
     becomes: 'true',
     tests: ['simulation/consortium/restart'],
@@ -29,7 +29,7 @@ export const consortiumRestartBugs: readonly Mutant[] = [
   {
     id: 'M1063',
     bug: 'signs a voted block that an earlier signer refuses',
-    file: 'cli/restart/own-orderer',
+    file: 'orderer/restart/operator/own-orderer',
     was: 'refusals.length === 0',
     becomes: 'true',
     tests: ['simulation/consortium/restart'],

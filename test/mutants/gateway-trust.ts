@@ -93,7 +93,7 @@ export const gatewayTrust: readonly Mutant[] = [
   {
     id: 'M401',
     bug: 'R1: believes both the address that one orderer names, and the number that is given there',
-    file: 'cli/restart/contact',
+    file: 'orderer/restart/operator/contact',
     was: 'attempt(() => provenId(config, nonce, claim)) === id',
     becomes: 'true',
     also: [

@@ -77,7 +77,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M322',
     bug: 'believes the report of an orderer that still votes',
-    file: 'cli/restart/channel-restart',
+    file: 'orderer/restart/operator/channel-restart',
     was: 'await this.#endVotes(chain)',
     becomes: '[]',
     tests: ['simulation/restart'],
@@ -85,7 +85,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M420',
     bug: 'R1: believes the number that an orderer gives itself',
-    file: 'cli/restart/contact',
+    file: 'orderer/restart/operator/contact',
     was: 'attempt(() => provenId(config, nonce, claim)) === id',
     becomes: 'true',
     tests: ['simulation/restart-liars'],
@@ -93,7 +93,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M421',
     bug: 'R2: announces a restart block that an earlier command has signed',
-    file: 'cli/restart/channel-restart',
+    file: 'orderer/restart/operator/channel-restart',
     was: 'signed === undefined',
     becomes: 'true',
     tests: ['simulation/abandoned-blocks'],
@@ -149,7 +149,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M428',
     bug: 'takes the longest chain although a restart has abandoned it',
-    file: 'cli/restart/choose-chain',
+    file: 'orderer/restart/operator/choose-chain',
     was: '2 * Number(isRestarted)',
     becomes: '0',
     tests: ['simulation/abandoned-blocks'],
@@ -189,7 +189,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M433',
     bug: 'one orderer that sees a quorum ends the restart',
-    file: 'cli/restart/common-chain',
+    file: 'orderer/restart/operator/common-chain',
     was: 'Math.min(b, members.length + problems.length - 1)',
     becomes: '0',
     tests: ['simulation/restart-liars'],
@@ -197,12 +197,12 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M434',
     bug: 'the administrator signs the successor of any valid block',
-    file: 'cli/restart/survey',
+    file: 'orderer/restart/operator/survey',
     was: 'const newestBlock = await readBlock(source, height - 1, signal);',
     becomes: 'const [newestBlock = empty] = await source.blocks(height - 1);',
     also: [
       {
-        file: 'cli/restart/survey',
+        file: 'orderer/restart/operator/survey',
         was: 'height: head.height, tip: toHex(head.tip)',
         becomes: 'height, tip: arguments[0].tip',
       },
@@ -268,7 +268,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M703',
     bug: 'takes an orderer that has started again for a liar, and lets it vote',
-    file: 'cli/restart/channel-restart',
+    file: 'orderer/restart/operator/channel-restart',
     was: 'tipAtAbstention.delete(id)',
     becomes: 'void 0',
     tests: ['simulation/restart-mishaps'],
@@ -276,7 +276,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M704',
     bug: 'overlooks a block that a ledger has got during the reports',
-    file: 'cli/restart/channel-restart',
+    file: 'orderer/restart/operator/channel-restart',
     was: 'later?.tip !== tip',
     becomes: 'false',
     tests: ['simulation/restart-mishaps'],
@@ -292,7 +292,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M706',
     bug: 'one orderer that claims to have its votes prevents the restart',
-    file: 'cli/restart/common-chain',
+    file: 'orderer/restart/operator/common-chain',
     was: 'needsLiar && ',
     becomes: 'isWitnessed && needsLiar && ',
     tests: ['simulation/restart-mishaps'],
@@ -300,7 +300,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M707',
     bug: 'an answer under an old config displaces the chain of the intact orderer',
-    file: 'cli/restart/survey',
+    file: 'orderer/restart/operator/survey',
     was: 'choose(shown)',
     becomes: 'choose([...new Map(shown.map((each) => [each.id, each])).values()])',
     tests: ['simulation/restart-mishaps'],
@@ -308,7 +308,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M708',
     bug: 'prefers an unsigned answer to a signed one',
-    file: 'cli/restart/survey',
+    file: 'orderer/restart/operator/survey',
     was: 'signed.length > 0',
     becomes: 'false',
     tests: ['simulation/restart-mishaps'],
@@ -316,7 +316,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M709',
     bug: 'backups of an abandoned chain outvote the intact orderer',
-    file: 'cli/restart/choose-chain',
+    file: 'orderer/restart/operator/choose-chain',
     was: 'this.isOutside(each, chosen)',
     becomes: 'false',
     tests: ['simulation/abandoned-blocks'],
@@ -332,7 +332,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M760',
     bug: 'gives up the blocks of an intact orderer that its own chain has removed',
-    file: 'cli/restart/survey',
+    file: 'orderer/restart/operator/survey',
     was: 'isListedByOthers(each)',
     becomes: 'false',
     tests: ['simulation/restart-mishaps'],
@@ -340,7 +340,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M761',
     bug: 'with one orderer lost, a liar that pretends to vote prevents the restart',
-    file: 'cli/restart/common-chain',
+    file: 'orderer/restart/operator/common-chain',
     was: ' || isDoubted',
     becomes: '',
     tests: ['simulation/restart-mishaps'],
@@ -348,7 +348,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M762',
     bug: 'a liar that relays uses up the serials of another orderer',
-    file: 'cli/restart/contact',
+    file: 'orderer/restart/operator/contact',
     was: 'state.consenter !== this.#state.consenter',
     becomes: 'false',
     tests: ['simulation/restart-mishaps'],
@@ -356,7 +356,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M763',
     bug: 'an abandoned chain displaces that of an earlier operator',
-    file: 'cli/restart/common-chain',
+    file: 'orderer/restart/operator/common-chain',
     was: 'reached < givenEnd.height',
     becomes: 'false',
     tests: ['simulation/abandoned-blocks'],
@@ -364,7 +364,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M800',
     bug: 'an abandoned chain displaces the block of an interrupted restart',
-    file: 'cli/restart/choose-chain',
+    file: 'orderer/restart/operator/choose-chain',
     was: '!displaced.includes(each)',
     becomes: 'true',
     tests: ['simulation/abandoned-blocks'],
@@ -372,7 +372,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M801',
     bug: 'an outdated record of a restart stops a later one',
-    file: 'cli/restart/choose-chain',
+    file: 'orderer/restart/operator/choose-chain',
     was: 'idsOf(rivals).length',
     becomes: '0',
     tests: ['simulation/abandoned-blocks'],
@@ -380,7 +380,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M802',
     bug: 'a dry run lets orderers copy blocks',
-    file: 'cli/restart/common-chain',
+    file: 'orderer/restart/operator/common-chain',
     was: 'isStopped && isDryRun',
     becomes: 'isStopped && isDryRun && !(await this.#orderToFollow(chain))',
     tests: ['simulation/abandoned-blocks'],
@@ -388,7 +388,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M803',
     bug: 'does not wait for the repair of a ledger',
-    file: 'cli/restart/channel-restart',
+    file: 'orderer/restart/operator/channel-restart',
     was: 'startMs >= deadlines.get(id)',
     becomes: 'true',
     tests: ['simulation/restart-mishaps'],
@@ -436,7 +436,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M900',
     bug: 'names a second tip while an orderer still follows the first',
-    file: 'cli/restart/choose-chain',
+    file: 'orderer/restart/operator/choose-chain',
     was: 'this.#revoked.clear()',
     becomes: 'void 0',
     tests: ['simulation/split-restart'],
@@ -444,7 +444,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M901',
     bug: 'does not ask an orderer again that has crashed before it signed',
-    file: 'cli/restart/channel-restart',
+    file: 'orderer/restart/operator/channel-restart',
     was: 'return sign()',
     becomes: 'return answers',
     tests: ['simulation/split-restart'],
@@ -452,7 +452,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M902',
     bug: 'certifies a kept block while an orderer is down',
-    file: 'cli/restart/channel-restart',
+    file: 'orderer/restart/operator/channel-restart',
     was: 'silent.length > 0',
     becomes: 'false',
     tests: ['simulation/split-restart'],
@@ -476,7 +476,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M965',
     bug: 'overlooks that two chains part at a kept block',
-    file: 'cli/restart/choose-chain',
+    file: 'orderer/restart/operator/choose-chain',
     was: 'needsOrder && ',
     becomes: 'false && ',
     tests: ['simulation/split-restart'],
@@ -484,7 +484,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M966',
     bug: 'believes headers that no hash links to the tip',
-    file: 'cli/restart/choose-chain',
+    file: 'orderer/restart/operator/choose-chain',
     was: 'toHex(headerHash(sha256, header)) !== tip',
     becomes: 'false',
     tests: ['simulation/split-restart'],
@@ -492,7 +492,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M967',
     bug: 'lets a liar take its chain back',
-    file: 'cli/restart/choose-chain',
+    file: 'orderer/restart/operator/choose-chain',
     was: ', ...this.#holders',
     becomes: '',
     tests: ['simulation/split-restart'],
@@ -500,7 +500,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M968',
     bug: 'goes on although an orderer has missed the revocation',
-    file: 'cli/restart/choose-chain',
+    file: 'orderer/restart/operator/choose-chain',
     was: '!this.#mayLose({ id })',
     becomes: 'false',
     tests: ['simulation/split-restart'],
@@ -508,7 +508,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M969',
     bug: 'blames the intact orderer for the time that a liar has taken',
-    file: 'cli/restart/common-chain',
+    file: 'orderer/restart/operator/common-chain',
     was: '{ stage } = this.#surveyor.choice',
     becomes: 'stage = 0',
     tests: ['simulation/restart-mishaps'],
@@ -532,7 +532,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M1002',
     bug: 'lets a liar hide the progress of the others',
-    file: 'cli/restart/common-chain',
+    file: 'orderer/restart/operator/common-chain',
     was: '[stage, member.id]',
     becomes: '[stage]',
     tests: ['simulation/restart-mishaps'],
@@ -548,7 +548,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M1004',
     bug: 'passes on an empty file after completing the kept blocks',
-    file: 'cli/restart/channel-restart',
+    file: 'orderer/restart/operator/channel-restart',
     was: 'lacking ? count : -1',
     becomes: 'count',
     tests: ['simulation/restart-mishaps'],

@@ -1,8 +1,8 @@
 /** A liar has kept blocks that a restart has abandoned, and offers them to a restored orderer. */
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
-import { ChannelRestart } from '../../cli/restart/channel-restart.ts';
-import { ChainWait } from '../../cli/restart/common-chain.ts';
+import { ChannelRestart } from '../../orderer/restart/operator/channel-restart.ts';
+import { ChainWait } from '../../orderer/restart/operator/common-chain.ts';
 import { SimulatedAdministrator } from './operator-restart.ts';
 import { forgeBlock, ignore, reportInstead } from './restart-lies.ts';
 import { interruptRestart, restoreAll } from './restored-scenario.ts';

@@ -3,12 +3,6 @@
  * administrator and one line to each orderer, and has to find out all else from the answers.
  */
 import { toBase64, toHex } from '../../base/text.ts';
-import { ChannelRestart } from '../../cli/restart/channel-restart.ts';
-import type { CommonChain } from '../../cli/restart/common-chain.ts';
-import { Contact, type Line, type Machine, pause } from '../../cli/restart/contact.ts';
-import { type PreparedChannel, prepareChannels } from '../../cli/restart/procedure.ts';
-import { Surveyor } from '../../cli/restart/survey.ts';
-import type { SignedRecord } from '../../cli/restart/survey-types.ts';
 import { rootOf } from '../../client/light/configs.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { claimMessage } from '../../ledger/claim.ts';
@@ -16,6 +10,12 @@ import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { createStepHandler } from '../../orderer/api-adapter/restart-steps.ts';
 import type { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
+import { ChannelRestart } from '../../orderer/restart/operator/channel-restart.ts';
+import type { CommonChain } from '../../orderer/restart/operator/common-chain.ts';
+import { Contact, type Line, type Machine, pause } from '../../orderer/restart/operator/contact.ts';
+import { type PreparedChannel, prepareChannels } from '../../orderer/restart/operator/procedure.ts';
+import { Surveyor } from '../../orderer/restart/operator/survey.ts';
+import type { SignedRecord } from '../../orderer/restart/operator/survey-types.ts';
 import type { RestartPlan } from '../../orderer/restart/restart-plan.ts';
 import {
   type Answer,

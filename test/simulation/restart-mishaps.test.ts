@@ -1,12 +1,12 @@
 /** A restart goes on without an orderer that may be a liar. So no mishap may make a correct one look like that. */
 import t from 'tap';
 import { toBase64 } from '../../base/text.ts';
-import { ChannelRestart } from '../../cli/restart/channel-restart.ts';
-import { Contact, type Line, pause } from '../../cli/restart/contact.ts';
-import { Surveyor } from '../../cli/restart/survey.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { unknownIndex } from '../../ledger/types.ts';
 import { addSignatures, decodeSignatures } from '../../orderer/restart/certify-blocks.ts';
+import { ChannelRestart } from '../../orderer/restart/operator/channel-restart.ts';
+import { Contact, type Line, pause } from '../../orderer/restart/operator/contact.ts';
+import { Surveyor } from '../../orderer/restart/operator/survey.ts';
 import { planRestart } from '../../orderer/restart/restart-plan.ts';
 import { SimulatedAdministrator } from './operator-restart.ts';
 import { submitChange, switchHardened } from './reconfigure.ts';

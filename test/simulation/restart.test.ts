@@ -1,12 +1,12 @@
 /** An operator's restart keeps what an intact orderer has answered, or stops and names it. */
 import t from 'tap';
-import type { Member } from '../../cli/restart/survey-types.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { type FaultModelName, faultModelNames } from '../../ledger/fault-model.ts';
 import { auditBlock } from '../../ledger/verify/audit.ts';
 import { approveBlocks } from '../../orderer/restart/block-keeper.ts';
+import type { Member } from '../../orderer/restart/operator/survey-types.ts';
 import { planRestart } from '../../orderer/restart/restart-plan.ts';
 import { isFrame } from './byzantine/messages.ts';
 import { SimulatedAdministrator, transactionsIn } from './operator-restart.ts';

@@ -7,7 +7,6 @@ import { loadAdministrator } from '../../../cli/fabric/change-consenters.ts';
 import { ordererFolder, ordererMsp } from '../../../cli/fabric/home.ts';
 import { type SigningOptions, signBlock } from '../../../cli/fabric/restart-block.ts';
 import { toRoot } from '../../../cli/fabric/witnesses.ts';
-import type { CommonChain } from '../../../cli/restart/common-chain.ts';
 import { signRestart } from '../../../fabric/channels/restart-block.ts';
 import { type Block, encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import type { ChannelConfig } from '../../../ledger/config/config.ts';
@@ -18,6 +17,7 @@ import { unsignedRestartBlock } from '../../../ledger/fabric/updates/restart-blo
 import { empty } from '../../../ledger/protobuf.ts';
 import { restartRequest } from '../../../ledger/updates/update.ts';
 import type { EpochManager } from '../../../orderer/reconfiguration/epoch-manager.ts';
+import type { CommonChain } from '../../../orderer/restart/operator/common-chain.ts';
 import { createScriptedNetwork } from '../support/scripted-network.ts';
 
 const { network, genuine } = await createScriptedNetwork(t);

@@ -7,8 +7,8 @@ import {
   withStatement,
 } from '../../../cli/consortium/restart-parts.ts';
 import { type RestartTerms, readRestart } from '../../../cli/consortium/restart-terms.ts';
-import { Contact } from '../../../cli/restart/contact.ts';
 import { approvalBytes } from '../../../ledger/consortium/approvals.ts';
+import { Contact } from '../../../orderer/restart/operator/contact.ts';
 import { changeState, forgeBlock, reportInstead, restartLies } from '../restart-lies.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import { startMembers } from './restarting-members.ts';

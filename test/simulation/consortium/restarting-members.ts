@@ -13,12 +13,12 @@ import {
   readRestart,
 } from '../../../cli/consortium/restart-terms.ts';
 import { takeTurn } from '../../../cli/consortium/restart-turn.ts';
-import { Contact } from '../../../cli/restart/contact.ts';
-import type { ChannelSurvey } from '../../../cli/restart/survey-types.ts';
 import { rootOf } from '../../../client/light/configs.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { agreedPartOf } from '../../../ledger/consortium/agreed-part.ts';
 import type { Card } from '../../../ledger/consortium/card.ts';
+import { Contact } from '../../../orderer/restart/operator/contact.ts';
+import type { ChannelSurvey } from '../../../orderer/restart/operator/survey-types.ts';
 import { cardOf } from '../../support/consortium-parties.ts';
 import { startChannel } from '../restart-scenario.ts';
 import { SimulatedStorage } from '../simulated-storage.ts';

@@ -11,16 +11,16 @@
  * while a consenter has certified blocks outside the chosen chain, unless the operator accepts their loss (`choose`).
  */
 
-import { attempt } from '../../base/attempt.ts';
-import { Failure } from '../../base/failure.ts';
-import { fromBase64, toHex } from '../../base/text.ts';
-import { configAt, configsUpTo } from '../../client/light/configs.ts';
-import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
-import type { Crypto } from '../../ledger/crypto-interface.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
-import { isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
-import { refusalOf, textOf } from '../../orderer/restart/restart-plan.ts';
-import { headersPerAnswer } from '../../orderer/restart/steps.ts';
+import { attempt } from '../../../base/attempt.ts';
+import { Failure } from '../../../base/failure.ts';
+import { fromBase64, toHex } from '../../../base/text.ts';
+import { configAt, configsUpTo } from '../../../client/light/configs.ts';
+import { headerHash, parseBlockHeader } from '../../../ledger/block.ts';
+import type { Crypto } from '../../../ledger/crypto-interface.ts';
+import { equalBytes } from '../../../ledger/protobuf.ts';
+import { isLossAccepted } from '../choose-blocks.ts';
+import { refusalOf, textOf } from '../restart-plan.ts';
+import { headersPerAnswer } from '../steps.ts';
 import { refusalFailure } from './losses.ts';
 import { takingOrders } from './own-orderer.ts';
 import type { ChainEnd, ChannelSurvey, Member, Shown, SurveyOptions } from './survey-types.ts';

@@ -7,9 +7,9 @@
  * replica has either stated it or was given up, so that no quorum votes any more.
  */
 
-import { Failure } from '../../base/failure.ts';
-import { refusalOf, textOf } from '../../orderer/restart/restart-plan.ts';
-import type { Answer } from '../../orderer/restart/steps.ts';
+import { Failure } from '../../../base/failure.ts';
+import { refusalOf, textOf } from '../restart-plan.ts';
+import type { Answer } from '../steps.ts';
 import { refusalFailure } from './losses.ts';
 import type { ChannelSurvey, Member, SurveyOptions } from './survey-types.ts';
 

@@ -1,15 +1,11 @@
 /** The wait before each step of a restart: until the remaining orderers of a channel have the same newest block. */
 
-import { isUnusableCounter } from '../../api/formats/json-types.ts';
-import { Failure } from '../../base/failure.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
-import { toUtf8 } from '../../ledger/protobuf.ts';
-import { isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
-import {
-  dissentersMax,
-  refusalsMax,
-  type StoppedChannel,
-} from '../../orderer/restart/restart-plan.ts';
+import { isUnusableCounter } from '../../../api/formats/json-types.ts';
+import { Failure } from '../../../base/failure.ts';
+import { escapeForTerminal } from '../../../base/terminal-text.ts';
+import { toUtf8 } from '../../../ledger/protobuf.ts';
+import { isLossAccepted } from '../choose-blocks.ts';
+import { dissentersMax, refusalsMax, type StoppedChannel } from '../restart-plan.ts';
 import { idsOf } from './choose-chain.ts';
 import { pause } from './contact.ts';
 import { requireNoRivalTip, takingOrders } from './own-orderer.ts';

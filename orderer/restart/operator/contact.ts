@@ -1,19 +1,13 @@
 /** An address at which an orderer may answer the steps of a restart (`orderer/restart/steps.ts`). */
-import type { RestartAnswerJson, RestartStateJson } from '../../api/formats/json-types.ts';
-import { attempt } from '../../base/attempt.ts';
-import { systemRuntime } from '../../client/http-source.ts';
-import type { Runtime } from '../../client/light/source.ts';
-import { provenId } from '../../client/light/witnesses.ts';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
-import {
-  type Answer,
-  encodeRequest,
-  isOrder,
-  nonceOfAnswer,
-  type Step,
-} from '../../orderer/restart/steps.ts';
+import type { RestartAnswerJson, RestartStateJson } from '../../../api/formats/json-types.ts';
+import { attempt } from '../../../base/attempt.ts';
+import { systemRuntime } from '../../../client/http-source.ts';
+import type { Runtime } from '../../../client/light/source.ts';
+import { provenId } from '../../../client/light/witnesses.ts';
+import type { ChannelConfig } from '../../../ledger/config/config.ts';
+import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import type { Crypto, Signer } from '../../../ledger/crypto-interface.ts';
+import { type Answer, encodeRequest, isOrder, nonceOfAnswer, type Step } from '../steps.ts';
 
 /** The requests to one address. */
 export type Line = {

@@ -3,20 +3,20 @@
  * continues. A single intact orderer may have the newest blocks, so a height counts by its certificate, and not by
  * the number of orderers that name it.
  */
-import type { RestartStateJson } from '../../api/formats/json-types.ts';
-import { attempt } from '../../base/attempt.ts';
-import { fromBase64, toHex } from '../../base/text.ts';
+import type { RestartStateJson } from '../../../api/formats/json-types.ts';
+import { attempt } from '../../../base/attempt.ts';
+import { fromBase64, toHex } from '../../../base/text.ts';
 import {
   ConfigTree,
   lastConfigOf,
   readBlock,
   type VerifiedConfig,
-} from '../../client/light/configs.ts';
-import { requireValid, VerificationError } from '../../client/light/source.ts';
-import { empty } from '../../ledger/protobuf.ts';
-import { auditBlock } from '../../ledger/verify/audit.ts';
-import { textOf } from '../../orderer/restart/restart-plan.ts';
-import type { Step } from '../../orderer/restart/steps.ts';
+} from '../../../client/light/configs.ts';
+import { requireValid, VerificationError } from '../../../client/light/source.ts';
+import { empty } from '../../../ledger/protobuf.ts';
+import { auditBlock } from '../../../ledger/verify/audit.ts';
+import { textOf } from '../restart-plan.ts';
+import type { Step } from '../steps.ts';
 import { ChainChoice } from './choose-chain.ts';
 import type { Contact, Reply } from './contact.ts';
 import type { ChainEnd, ChannelSurvey, Member, SurveyOptions } from './survey-types.ts';

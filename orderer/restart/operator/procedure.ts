@@ -8,10 +8,10 @@
  * 4. Append the restart block, which begins a new epoch.
  */
 
-import { Failure, throwFailures } from '../../base/failure.ts';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
-import type { RestartPlan } from '../../orderer/restart/restart-plan.ts';
+import { Failure, throwFailures } from '../../../base/failure.ts';
+import type { ChannelConfig } from '../../../ledger/config/config.ts';
+import type { AcceptedLosses } from '../choose-blocks.ts';
+import type { RestartPlan } from '../restart-plan.ts';
 import type { ChannelRestart, CheckPlan } from './channel-restart.ts';
 import type { CommonChain } from './common-chain.ts';
 import { describeChanges, describePlan, lossFailure } from './losses.ts';

@@ -1,8 +1,8 @@
 /** What a survey of the orderers (`survey.ts`) needs, and what it finds. */
-import type { RestartStateJson } from '../../api/formats/json-types.ts';
-import type { VerifiedConfig } from '../../client/light/configs.ts';
-import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
-import type { RestartPeer } from '../../orderer/restart/restart-plan.ts';
+import type { RestartStateJson } from '../../../api/formats/json-types.ts';
+import type { VerifiedConfig } from '../../../client/light/configs.ts';
+import type { AcceptedLosses } from '../choose-blocks.ts';
+import type { RestartPeer } from '../restart-plan.ts';
 import type { Contact, Machine } from './contact.ts';
 
 /** Remembers the restart block that the administrator has signed, until all orderers have it. */

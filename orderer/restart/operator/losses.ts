@@ -1,13 +1,13 @@
 /** Tells the operator what a restart keeps and what it would lose, for REST and for Fabric. */
-import { Failure } from '../../base/failure.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
-import { toHex } from '../../base/text.ts';
-import { headerHash, parseBlock } from '../../ledger/block.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { computeEnvelopeId } from '../../ledger/envelope.ts';
-import { toUtf8 } from '../../ledger/protobuf.ts';
-import type { Loss } from '../../orderer/restart/choose-blocks.ts';
-import type { RestartPlan } from '../../orderer/restart/restart-plan.ts';
+import { Failure } from '../../../base/failure.ts';
+import { escapeForTerminal } from '../../../base/terminal-text.ts';
+import { toHex } from '../../../base/text.ts';
+import { headerHash, parseBlock } from '../../../ledger/block.ts';
+import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { computeEnvelopeId } from '../../../ledger/envelope.ts';
+import { toUtf8 } from '../../../ledger/protobuf.ts';
+import type { Loss } from '../choose-blocks.ts';
+import type { RestartPlan } from '../restart-plan.ts';
 
 /** Limits the lines about one loss. A dry run prints all of them. */
 const linesMax = 50;

@@ -36,20 +36,23 @@
  *    restart follows.
  */
 
-import { Failure } from '../../base/failure.ts';
-import { fromHex } from '../../base/text.ts';
-import { parseBlock } from '../../ledger/block.ts';
-import { operatorRestartBlock, type RestartChange } from '../../ledger/config/operator-restart.ts';
-import type { Signer } from '../../ledger/crypto-interface.ts';
-import { empty } from '../../ledger/protobuf.ts';
-import { auditBlock } from '../../ledger/verify/audit.ts';
+import { Failure } from '../../../base/failure.ts';
+import { fromHex } from '../../../base/text.ts';
+import { parseBlock } from '../../../ledger/block.ts';
+import {
+  operatorRestartBlock,
+  type RestartChange,
+} from '../../../ledger/config/operator-restart.ts';
+import type { Signer } from '../../../ledger/crypto-interface.ts';
+import { empty } from '../../../ledger/protobuf.ts';
+import { auditBlock } from '../../../ledger/verify/audit.ts';
 import {
   addSignatures,
   decodeSignatures,
   signaturesIn,
   withoutSignatures,
-} from '../../orderer/restart/certify-blocks.ts';
-import { isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
+} from '../certify-blocks.ts';
+import { isLossAccepted } from '../choose-blocks.ts';
 import {
   dissentersMax,
   planRestart,
@@ -57,8 +60,8 @@ import {
   type RestartPlan,
   refusalsMax,
   textOf,
-} from '../../orderer/restart/restart-plan.ts';
-import type { Answer, Step } from '../../orderer/restart/steps.ts';
+} from '../restart-plan.ts';
+import type { Answer, Step } from '../steps.ts';
 import { ChainWait, type CommonChain, type WaitOptions } from './common-chain.ts';
 import { pause } from './contact.ts';
 import { refusalFailure } from './losses.ts';
