@@ -53,3 +53,8 @@ export function requireEncodable(name: string, text: string): string {
     `${name} has half of a surrogate pair, as a text that was cut within an emoji`,
   );
 }
+
+/** `host:port`, with an IPv6 address in brackets. */
+export function formatAddress(host: string, port: number): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}

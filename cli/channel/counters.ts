@@ -6,11 +6,10 @@
  */
 import type { CounterJson } from '../../api/formats/json-types.ts';
 import { Failure, throwFailures } from '../../base/failure.ts';
-import { toHex } from '../../base/text.ts';
+import { formatAddress, toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { type CounterEntry, formatCounter, parseCounter } from '../../ledger/counters.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { formatAddress } from '../machine/addresses.ts';
 import { waitOut } from '../terminal/progress.ts';
 
 /** Time for an orderer to connect to a counter that was started just now. */

@@ -4,11 +4,11 @@
  */
 import type { ClusterJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
+import { formatAddress } from '../../base/text.ts';
 import { httpSource, systemRuntime } from '../../client/http-source.ts';
 import { isOwnAddress, provenId } from '../../client/light/witnesses.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import { formatAddress } from '../machine/addresses.ts';
 import { fetchCluster, requestTimeoutMs } from '../network/health.ts';
 import { apiUrl, findNetwork, inChannelOf, networkHome } from '../network/home.ts';
 import { noteAddresses } from './credentials.ts';

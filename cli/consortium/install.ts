@@ -6,6 +6,7 @@ import { networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
 import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
+import { formatAddress } from '../../base/text.ts';
 import { hostAndPort } from '../../ledger/config/addresses.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -17,7 +18,7 @@ import {
   genesisFile as genesisName,
 } from '../../orderer/host/channels/channel-folders.ts';
 import { channelsFolderOf } from '../../orderer/host/rest/participation.ts';
-import { type Address, formatAddress } from '../machine/addresses.ts';
+import type { Address } from '../machine/addresses.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { operationsPortOffset } from '../machine/ports.ts';
 import { listOrdererFolders } from '../machine/unit.ts';

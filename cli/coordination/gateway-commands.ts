@@ -1,6 +1,8 @@
 /** `verbatim coordination start`: runs a gateway. */
+
 import { once } from 'node:events';
 import { Failure } from '../../base/failure.ts';
+import { formatAddress } from '../../base/text.ts';
 import { version } from '../../base/version.ts';
 import type { Address } from '../../coordination/client/link.ts';
 import type { Gateway, GatewayOptions } from '../../coordination/gateway/gateway.ts';
@@ -100,7 +102,7 @@ function announce(gateway: Gateway, { host }: Address): void {
   void gateway.ready.then(() => {
     clearTimeout(hint);
     const { head, state } = gateway.follower.appliedChain;
-    const address = `${host.includes(':') ? `[${host}]` : host}:${gateway.port}`;
+    const address = formatAddress(host, gateway.port);
     if (head.config.settings.writers === 'anyone')
       console.error(
         'Warning: this channel has writers=anyone, so that an orderer can write as a gateway.',

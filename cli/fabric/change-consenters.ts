@@ -1,6 +1,7 @@
 /** Adds, removes and replaces consenters of a running channel, each with one config update. */
 
 import { Failure } from '../../base/failure.ts';
+import { formatAddress } from '../../base/text.ts';
 import { type LocalIdentity, loadLocalMsp } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
@@ -10,7 +11,6 @@ import { proposeUpdate } from '../../ledger/fabric/update.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import { findConsenter } from '../channel/administration.ts';
-import { formatAddress } from '../machine/addresses.ts';
 import { requireRemovable, requireRoom } from '../machine/orderer-ids.ts';
 import { withImpliedSettings } from '../network/versions.ts';
 import { waitOut } from '../terminal/progress.ts';

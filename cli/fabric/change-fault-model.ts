@@ -1,11 +1,11 @@
 /** Builds the config update that gives a Fabric channel another fault model, by the checks of `channel/fault-model.ts`. */
 
 import { Failure } from '../../base/failure.ts';
+import { formatAddress } from '../../base/text.ts';
 import { isSameCounter } from '../../ledger/counters.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { type CounterHolder, hasSameKey, type NamedCounters } from '../channel/counters.ts';
 import { checkMembersInModel, type ModelOrderer, membersInModel } from '../channel/fault-model.ts';
-import { formatAddress } from '../machine/addresses.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { switchFaultModel } from './change-consenters.ts';
 import type { ConsenterChange } from './config-update.ts';

@@ -2,6 +2,8 @@
  * Creates the config block with which orderers and peers join a new channel, with the content that
  * Fabric's `configtxgen` writes and its default settings.
  */
+
+import { formatAddress } from '../../base/text.ts';
 import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
 import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
 import { type ConfigGroup, encodeConfig } from '../../ledger/fabric/config-tree.ts';
@@ -19,7 +21,6 @@ import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { encodeMessage } from '../../ledger/protobuf-messages.ts';
-import { formatAddress } from '../machine/addresses.ts';
 
 export type Address = { readonly host: string; readonly port: number };
 

@@ -5,9 +5,10 @@
 
 import { join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
+import { formatAddress } from '../../base/text.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
-import { formatAddress, withoutBrackets } from '../machine/addresses.ts';
+import { withoutBrackets } from '../machine/addresses.ts';
 import { type NetworkBase, readNetworkFile } from '../machine/network-file.ts';
 import {
   type Access,

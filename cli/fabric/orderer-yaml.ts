@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { parseDocument } from 'yaml';
 import { Failure } from '../../base/failure.ts';
-import { formatAddress } from '../machine/addresses.ts';
+import { formatAddress } from '../../base/text.ts';
 import { findNicAddress } from '../machine/nics.ts';
 import type { Access } from '../network/home.ts';
 import {

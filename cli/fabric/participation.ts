@@ -12,6 +12,7 @@ import { isUnusableCounter } from '../../api/formats/json-types.ts';
 import type { Check } from '../../api/port.ts';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
+import { formatAddress } from '../../base/text.ts';
 import { responseMsMax } from '../../client/light/source-picker.ts';
 import { restoreCertificate } from '../../fabric/channels/peer-signature.ts';
 import type { RestartState } from '../../fabric/channels/restart-steps.ts';
@@ -20,7 +21,7 @@ import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import type { CounterSource } from '../channel/counters.ts';
-import { formatAddress, parseAddress } from '../machine/addresses.ts';
+import { parseAddress } from '../machine/addresses.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 
 /** Joining a channel creates its ledger. */

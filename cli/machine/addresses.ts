@@ -1,6 +1,7 @@
 /** Parses and formats the addresses of machines. */
 import { isIP } from 'node:net';
 import { Failure } from '../../base/failure.ts';
+import { formatAddress } from '../../base/text.ts';
 import { orderersMax } from './orderer-ids.ts';
 
 export type Address = { readonly host: string; readonly port: number };
@@ -10,11 +11,6 @@ export const reachableHost = (host: string): string =>
   ({ '0.0.0.0': '127.0.0.1', '::': '::1' })[host] ?? host;
 
 export const withoutBrackets = (host: string): string => host.replace(/^\[(.*)\]$/, '$1');
-
-/** `host:port`, with an IPv6 address in brackets. */
-export function formatAddress(host: string, port: number): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
-}
 
 /** An address with a port, such as `10.0.0.5:7050` or `[fd00::5]:7050`. */
 export function parseAddress(text: string): Address {

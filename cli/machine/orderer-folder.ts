@@ -2,12 +2,13 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Owner } from '../../base/io/durable-write.ts';
+import { formatAddress } from '../../base/text.ts';
 import { lockFiles } from '../../ledger/store/file-names.ts';
 import { formatFileName } from '../../orderer/files/stored-format.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
 import { readingSettings } from '../terminal/file-errors.ts';
-import { formatAddress, reachableHost } from './addresses.ts';
+import { reachableHost } from './addresses.ts';
 import { findInstalledFolders, readUnitVariables, unitOrdererOf } from './unit.ts';
 
 /** The environment of the orderer in this folder: with the variables of the unit, if that runs it. */

@@ -1,9 +1,10 @@
 /** Sets the addresses of one orderer in the files of this machine. */
 
 import { Failure } from '../../base/failure.ts';
+import { formatAddress } from '../../base/text.ts';
 import type { Administration } from '../channel/administration.ts';
 import { fetchConfig } from '../channel/config-change.ts';
-import { formatAddress, parseAddress } from '../machine/addresses.ts';
+import { parseAddress } from '../machine/addresses.ts';
 import { environmentOf, readFolderConfig } from '../machine/orderer-folder.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { findNetwork } from '../network/home.ts';

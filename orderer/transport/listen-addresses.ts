@@ -7,6 +7,7 @@
  * Returns them in the order in which to try them: the machine may have no IPv6, or another program
  * may use the port at some other address.
  */
+import { formatAddress } from '../../base/text.ts';
 export function listenAddresses(address: string): readonly [string, ...string[]] {
   const [host = '', port = ''] = address.split(/:(?=\d+$)/);
   const isFixed = /^(\[.*\]|[\d.]+|(.+\.)?localhost)$/i.test(host);
@@ -24,5 +25,5 @@ export function splitAddress(address: string): { readonly host: string; readonly
 }
 
 export function joinAddress({ host, port }: ReturnType<typeof splitAddress>): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+  return formatAddress(host, port);
 }
