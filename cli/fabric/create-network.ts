@@ -9,6 +9,7 @@ import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
 import { readMspFolder, readPemFiles } from '../../fabric/settings/msp-folder.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import { type ChannelOptions, createConfigBlock } from '../../ledger/fabric/config-block.ts';
 import { readMsp } from '../../ledger/fabric/msp/msp.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { createHome } from '../machine/create-home.ts';
@@ -16,7 +17,6 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { isFastPathDefault } from '../network/fast-path.ts';
 import { writeJson } from '../network/orderer-settings.ts';
-import { type ChannelOptions, createConfigBlock } from './config-block.ts';
 import { prepareCounter } from './counters.ts';
 import {
   blockFile,

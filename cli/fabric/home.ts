@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
 import { formatAddress } from '../../base/text.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import type { ChannelOptions } from '../../ledger/fabric/config-block.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { type NetworkBase, readNetworkFile } from '../machine/network-file.ts';
@@ -18,7 +19,6 @@ import {
   networkHome,
   type Provider,
 } from '../network/home.ts';
-import type { ChannelOptions } from './config-block.ts';
 import {
   identityFolder,
   type Organisation,

@@ -17,6 +17,13 @@ import { openOrdererFiles } from '../../orderer/host/rest/orderer.ts';
 import { isCopiedFolder } from '../../orderer/recovery/incarnation.ts';
 import { type CheckedChannel, wasStarted } from '../../orderer/scrub/channel-files.ts';
 import { type StoppedChannel, withStoppedChannel } from '../../orderer/scrub/checked-channel.ts';
+import {
+  describeDamage,
+  type OnMessage,
+  repairTimeoutMs,
+  type ScrubResult,
+  scrubChannel,
+} from '../../orderer/scrub/scrub-channel.ts';
 import { type TakeStep, takeStep } from '../../orderer/scrub/steps.ts';
 import { furtherChannelsIn, settingsNames } from '../backup/location.ts';
 import type { ParticipationClient } from '../fabric/participation.ts';
@@ -24,13 +31,6 @@ import { asOwner, findLedgerProcess, readFolderConfig } from '../machine/orderer
 import { listChannels } from '../network/channels.ts';
 import { fetchJson } from '../network/health.ts';
 import { channelUrl } from '../network/home.ts';
-import {
-  describeDamage,
-  type OnMessage,
-  repairTimeoutMs,
-  type ScrubResult,
-  scrubChannel,
-} from './scrub.ts';
 
 /** One line of the output. */
 export type ScrubbedPart = {

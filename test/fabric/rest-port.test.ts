@@ -4,7 +4,6 @@ import { Agent } from 'node:https';
 import { join } from 'node:path';
 import t from 'tap';
 import { hashToken } from '../../api/access/client-list.ts';
-import { createConfigBlock } from '../../cli/fabric/config-block.ts';
 import { createFabricNetwork, readOrderer } from '../../cli/fabric/create-network.ts';
 import {
   blockFile,
@@ -23,6 +22,7 @@ import { startOrderer } from '../../fabric/orderer.ts';
 import { loadLocalMsp } from '../../fabric/settings/local-msp.ts';
 import { readMspFolder } from '../../fabric/settings/msp-folder.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
+import { createConfigBlock } from '../../ledger/fabric/config-block.ts';
 import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import { until } from '../deployment/tools.ts';

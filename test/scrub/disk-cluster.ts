@@ -7,7 +7,6 @@ import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskFolder } from '../../base/io/disk.ts';
 import { pollUntil, sleep } from '../../base/waits.ts';
-import { scrubChannel } from '../../cli/volume/scrub.ts';
 import { readEnvelopeIds } from '../../ledger/bulk/block-data-reader.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
@@ -26,6 +25,7 @@ import type { RemoteChain, RemoteChains } from '../../orderer/reconfiguration/ch
 import { createIncarnation } from '../../orderer/recovery/incarnation.ts';
 import { randomNonce } from '../../orderer/runtime/nonces.ts';
 import { withStoppedChannel } from '../../orderer/scrub/checked-channel.ts';
+import { scrubChannel } from '../../orderer/scrub/scrub-channel.ts';
 import { takeStep } from '../../orderer/scrub/steps.ts';
 import { type RunningOrderer, segmentBytesMin, startOrderer } from '../recovery/orderer-folders.ts';
 import { MemoryNetwork } from '../support/memory-transport.ts';

@@ -1,7 +1,7 @@
 /** The exchange of steps between the command and an orderer. */
 import t from 'tap';
 import type { ScrubStepJson } from '../../api/formats/json-types.ts';
-import { scrubChannel } from '../../cli/volume/scrub.ts';
+import { scrubChannel } from '../../orderer/scrub/scrub-channel.ts';
 import { takeStepsInTurn } from '../../orderer/scrub/steps.ts';
 
 const intact = (step: number, end = 2): ScrubStepJson => ({

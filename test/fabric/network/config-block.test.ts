@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { type ChannelOptions, createConfigBlock } from '../../../cli/fabric/config-block.ts';
 import { readMspFolder } from '../../../fabric/settings/msp-folder.ts';
 import { parseBlock } from '../../../ledger/block.ts';
+import { type ChannelOptions, createConfigBlock } from '../../../ledger/fabric/config-block.ts';
 import { fromUtf8, getBytes, getRepeatedBytes, getUint } from '../../../ledger/protobuf.ts';
 import { root } from '../../support/sources.ts';
 

@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import { loadAdministrator } from '../../../cli/fabric/change-consenters.ts';
-import { createConfigBlock } from '../../../cli/fabric/config-block.ts';
 import { readOrderer } from '../../../cli/fabric/create-network.ts';
 import {
   administratorFolder,
@@ -22,6 +21,7 @@ import { parseBlock } from '../../../ledger/block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { verifyBlockSignatures } from '../../../ledger/fabric/block-signatures.ts';
 import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
+import { createConfigBlock } from '../../../ledger/fabric/config-block.ts';
 import { verbatim } from '../../support/command-line.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 

@@ -4,23 +4,19 @@
  */
 
 import { formatAddress } from '../../base/text.ts';
-import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
-import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
-import { type ConfigGroup, encodeConfig } from '../../ledger/fabric/config-tree.ts';
-import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
-import { metaPolicy, rolePolicy } from '../../ledger/fabric/encode-policy.ts';
-import { withFastPath } from '../../ledger/fabric/fast-path-field.ts';
-import {
-  faultModelPolicy,
-  faultModelPolicyName,
-  suitsTypeBft,
-} from '../../ledger/fabric/fault-model-policy.ts';
-import { capability, newChannelGroup, newGroup } from '../../ledger/fabric/new-group.ts';
-import { switchPolicy, switchPolicyNames } from '../../ledger/fabric/switch-policies.ts';
-import type { FabricConsenter } from '../../ledger/fabric/values.ts';
-import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
-import { empty } from '../../ledger/protobuf.ts';
-import { encodeMessage } from '../../ledger/protobuf-messages.ts';
+import { encodeFirstBlock } from '../config/genesis.ts';
+import { type FaultModelName, faultModelOf } from '../fault-model.ts';
+import { empty } from '../protobuf.ts';
+import { encodeMessage } from '../protobuf-messages.ts';
+import { blockValidationPolicy } from './block-validation.ts';
+import { type ConfigGroup, encodeConfig } from './config-tree.ts';
+import { countersOf } from './counters-in-force.ts';
+import { metaPolicy, rolePolicy } from './encode-policy.ts';
+import { withFastPath } from './fast-path-field.ts';
+import { faultModelPolicy, faultModelPolicyName, suitsTypeBft } from './fault-model-policy.ts';
+import { capability, newChannelGroup, newGroup } from './new-group.ts';
+import { switchPolicy, switchPolicyNames } from './switch-policies.ts';
+import type { FabricConsenter } from './values.ts';
 
 export type Address = { readonly host: string; readonly port: number };
 

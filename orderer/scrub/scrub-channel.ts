@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ScrubStepJson } from '../../api/formats/json-types.ts';
 import type { Damage } from '../../ledger/store-interface.ts';
-import type { TakeStep } from '../../orderer/scrub/steps.ts';
+import type { TakeStep } from './steps.ts';
 
 export type ScrubResult = {
   readonly blocks: number;
