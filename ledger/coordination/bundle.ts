@@ -53,7 +53,7 @@ export type SnapshotPiece = {
 };
 
 /** The first byte of an operation that holds a piece. */
-const snapshotPieceKind = 11;
+export const snapshotPieceKind = 11;
 
 export function writeSnapshotPiece(writer: JuteWriter, piece: SnapshotPiece): void {
   writer.long(piece.height).int(piece.index).buffer(piece.digest).raw(piece.bytes);

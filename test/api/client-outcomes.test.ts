@@ -1,6 +1,5 @@
 /** The client library reports no rejection for a transaction that may be ordered. `fetch` is a mock. */
 import t from 'tap';
-import { requestFailure } from '../../cli/client/connection.ts';
 import { Client } from '../../client/client.ts';
 import { type FetchInit, hasUnknownOutcome, ProblemError } from '../../client/request.ts';
 import { splitList } from '../../ledger/envelope.ts';
@@ -46,7 +45,6 @@ for (const [behaviour, first] of Object.entries(mayHaveAccepted)) {
     for (const other of [withoutCredentials, answering(409, 'identity-conflict', { id })]) {
       const error = await errorOf(clientOf(first, other, other, other).submit(envelope));
       t.ok(error instanceof AggregateError && hasUnknownOutcome(error));
-      t.match(requestFailure(error), { exitCode: 5, message: /outcome is unknown/ });
       const [item] = await clientOf(first, other, other, other).submitList([envelope]);
       t.has(item, { status: 503, id, problem: { outcome: 'unknown' } });
     }
@@ -63,7 +61,7 @@ t.test('submit: an envelope that all orderers have refused has no unknown outcom
   const full = answering(503, 'pool-full');
   t.notOk(hasUnknownOutcome(await errorOf(clientOf(full, full).submit(envelope))));
   const rejecting = clientOf(full, withoutCredentials, withoutCredentials);
-  t.match(requestFailure(await errorOf(rejecting.submit(envelope))), { exitCode: 7 });
+  t.notOk(hasUnknownOutcome(await errorOf(rejecting.submit(envelope))));
 });
 
 t.test('submitData: the rejection of a repeat leaves the first attempt unknown', async (t) => {

@@ -1,6 +1,5 @@
 /** Streams of the client library when the orderers are restored to an earlier block. `fetch` is a mock. */
 import t from 'tap';
-import { requestFailure } from '../../cli/client/connection.ts';
 import { AbandonedBlockError } from '../../client/abandoned-blocks.ts';
 import { Client } from '../../client/client.ts';
 
@@ -48,7 +47,6 @@ t.test('client: a stream ends when the chain has lost its last block', async (t)
     const error = await readAfter([1, 2, 3, 4].map(() => restored)).catch((thrown) => thrown);
     t.ok(error instanceof AbandonedBlockError, restored);
     t.match(error, { block: 3, message: /restored from a backup/ });
-    t.match(requestFailure(error), { exitCode: 6, message: /lacks block 3/ });
   }
 });
 

@@ -3,9 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import t from 'tap';
+import { hashToken, keyNamePrefix } from '../../api/access/client-list.ts';
 import { attachmentBytesMax } from '../../api/formats/key-certificate.ts';
 import { AddressGuard } from '../../base/address-guard.ts';
-import { createToken, credentialsOfToken } from '../../cli/network/clients.ts';
 import { Client } from '../../client/client.ts';
 import { createFetch } from '../../client/credentials.ts';
 import {
@@ -14,6 +14,7 @@ import {
   createRandomIdentity,
   firstAccepted,
   identityOfToken,
+  keyTokenPrefix,
 } from '../../client/key-connection.ts';
 import { NodeConnection } from '../../client/node-connection.ts';
 import type { Fetch, FetchInit } from '../../client/request.ts';
@@ -91,8 +92,9 @@ t.test(
   async (t) => {
     const api = await startGuardedApi(t, {}, { getKeys, getTls: () => tls });
     const url = `https://localhost:${api.tcpPort}`;
-    const token = createToken(true);
-    const [entry, identity] = [credentialsOfToken(token), identityOfToken(token)!];
+    const token = keyTokenPrefix + randomBytes(32).toString('base64url');
+    const identity = identityOfToken(token)!;
+    const entry = { tokenSha256: hashToken(token), commonName: keyNamePrefix + identity.id };
     const short = { roles: ['reader'], commonName: 'key:00' } as const;
     api.state.policy = policyOf({ commands: { roles: ['writer'], ...entry }, short });
     const credentials = { identity, certified: { ca } };

@@ -1,6 +1,5 @@
 /** The routes of the transparency log, and the client library in front of orderers that lie. */
 import t, { type Test } from 'tap';
-import { openProvingClient } from '../../cli/client/readers.ts';
 import { Client } from '../../client/client.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { isRefusal, type LogReads } from '../../proofs/log-reads.ts';
@@ -9,7 +8,6 @@ import { entriesOf } from '../proofs/model-log.ts';
 import { serveLog } from '../proofs/served-log.ts';
 import { members } from '../support/model-chain.ts';
 import { SignedChain } from '../support/signed-chain.ts';
-import { makeTempFolder } from '../support/temp-folder.ts';
 import { TwinChain } from '../support/twin-chain.ts';
 
 const names = (count: number, prefix: string) =>
@@ -229,13 +227,4 @@ t.test('client: a proof needs only one of two orderers, and the present policy',
   const now = performance.now.bind(performance);
   t.intercept(performance, 'now', { value: () => now() + 20_000 });
   await t.rejects(client.proof(id), { message: /other members/ });
-});
-
-t.test('get checkpoint: verifies also on a machine without block 0', async (t) => {
-  const { urls, orderers } = await serveLog(t, createChain());
-  const { main, log } = orderers[0]!;
-  const forged = String(await log.readCheckpoint()).replace('\n301\n', '\n999\n');
-  Object.assign(main, { transparencyLog: { readCheckpoint: async () => forged } });
-  Object.assign(process.env, { VERBATIM_HOME: await makeTempFolder(t), VERBATIM_API: urls.join() });
-  t.match(await (await openProvingClient()).checkpoint(), '\n301\n');
 });

@@ -3,7 +3,7 @@ import { appendFileSync, copyFileSync, existsSync, rmSync, writeFileSync } from 
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
-import type { CommandResult } from '../support/command-line.ts';
+import type { CommandResult } from '../deployment/tools.ts';
 import {
   bootMachine,
   type Checkouts,

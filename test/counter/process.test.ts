@@ -1,12 +1,8 @@
-/** The counter's server, its process, its client and its command, over real sockets. */
-import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
-import { counterProgram } from '../../cli/machine/launch.ts';
 import { askCounter, CounterClient } from '../../counter/client.ts';
 import { FieldWriter } from '../../counter/fields.ts';
 import type { CounterAnswer, CounterCall, CounterStatus } from '../../counter/interface.ts';
@@ -14,26 +10,12 @@ import { decodeAnswer, encodeRequest, frameOf, requestBytesMax } from '../../cou
 import { createCounter, defaultSocketOf } from '../../counter/process/folder.ts';
 import { serve } from '../../counter/process/server.ts';
 import { connectTo } from '../../counter/process/socket-path.ts';
-import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { start } from './counter-process.ts';
 import { channel, digestOf, epochWith, openCounters, reportOf } from './counters.ts';
 
 const propose = { kind: 'propose', digests: [digestOf(0xaa)] } as const;
 const identify = { kind: 'identify' } as const;
-
-function start(t: Test, ...args: string[]) {
-  const child = spawn(process.execPath, [counterProgram, ...args]);
-  t.teardown(() => child.kill('SIGKILL'));
-  const end = Promise.all([once(child, 'close'), text(child.stderr)]);
-  let log = '';
-  const started = new Promise<string>((onStarted) => {
-    child.stdout.on('data', (data) => {
-      log += data;
-      if (log.includes('counter started')) onStarted(log);
-    });
-  });
-  return { child, started, exit: end.then(([[code], stderr]) => ({ code, stderr })) };
-}
 
 function connect(t: Test, socket: string) {
   const changes = new EventEmitter();
@@ -146,28 +128,6 @@ t.test('counter server: refuses bad input, and serves the others', async (t) => 
   writeFileSync(`${path}.txt`, 'kept');
   await t.rejects(serve({ ...options, path: `${path}.txt` }), /exists, and is not a socket/);
   t.equal(readFileSync(`${path}.txt`, 'utf8'), 'kept');
-});
-
-t.test('verbatim counter: creates, shows and renews a counter, running or not', async (t) => {
-  const home = join(await makeTempFolder(t), 'counter');
-  const counter = (words: string) =>
-    verbatim(['counter', ...words.split(' ')], { VERBATIM_COUNTER_HOME: home });
-  mkdirSync(home);
-  const created = await counter('create');
-  t.match(created, { code: 0, stdout: /^[0-9a-f]{64}:[0-9a-f]{48}\n$/ });
-  const renewed = await counter('renew --channel main');
-  t.equal(renewed.stdout.slice(0, 65), created.stdout.slice(0, 65));
-  t.not(renewed.stdout, created.stdout);
-
-  await start(t, '--home', home).started;
-  const [shown, asked, refused, second] = await Promise.all(
-    ['show', `show --channel main --socket ${home}/socket`, 'renew --channel main', 'run'].map(
-      counter,
-    ),
-  );
-  t.strictSame([shown, asked], [created, renewed]);
-  t.match(refused, { code: 3, stderr: /^Another process uses the counter/ });
-  t.match(second, { code: 3, stderr: /another process uses the counter/ });
 });
 
 t.test('counter client: a call waits while the counter of another orderer answers', async (t) => {

@@ -1,12 +1,17 @@
-/** Runs the programs that the files for deployment are written for. */
+/** Runs other programs, and tells whether they are installed. */
 import { spawn, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { CommandResult } from '../support/command-line.ts';
 import { skipReason as namespacesSkipReason } from '../support/network-namespaces.ts';
 import { root } from '../support/sources.ts';
+
+export type CommandResult = {
+  readonly code: number | null;
+  readonly stdout: string;
+  readonly stderr: string;
+};
 
 /** Servers are in /usr/sbin, which the PATH of most users lacks. */
 export const toolEnvironment = { ...process.env, PATH: `${process.env['PATH']}:/usr/sbin` };

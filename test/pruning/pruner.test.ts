@@ -1,7 +1,10 @@
 import t, { type Test } from 'tap';
-import { writeOperation } from '../../coordination/state/operations.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
-import { writeBundleHeader } from '../../ledger/coordination/bundle.ts';
+import {
+  snapshotPieceKind,
+  writeBundleHeader,
+  writeSnapshotPiece,
+} from '../../ledger/coordination/bundle.ts';
 import { JuteWriter } from '../../ledger/coordination/jute.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import type { ChainStart } from '../../ledger/store-interface.ts';
@@ -176,16 +179,15 @@ t.test(
     const settings = { ...hardened, duplicateWindow: 1_000, blockBytesPreferred: 1 };
     const oldestWith = async (pieceBytes: number, retention: Retention = { bytes: 1 }) => {
       const [digest, bytes] = [new Uint8Array(), new Uint8Array(pieceBytes)];
-      const piece = {
-        kind: 'snapshotPiece',
-        session: 0,
+      const writer = writeBundleHeader(new JuteWriter(), header);
+      const begin = writer.beginSized();
+      writeSnapshotPiece(writer.byte(snapshotPieceKind).long(0), {
         height: 2,
         index: 0,
         digest,
         bytes,
-      } as const;
-      const data = writeOperation(writeBundleHeader(new JuteWriter(), header), piece).finish();
-      const chain = createChain(Buffer.from(data).toString());
+      });
+      const chain = createChain(Buffer.from(writer.endSized(begin).finish()).toString());
       return (await prune(t, { ...retention, signed: 100, settings, chain })).oldest;
     };
     t.equal(await oldestWith(0), 80);

@@ -6,7 +6,6 @@
 
 import { randomBytes } from 'node:crypto';
 import t from 'tap';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { accessViolationSuite } from '../conformance/access-violations.ts';
 import { createRecordingDevice } from '../conformance/provider.ts';
 import {
@@ -19,7 +18,7 @@ import {
 } from '../support/raw-tcp-peer.ts';
 import { streamKeys } from '../support/recording-device.ts';
 import { createTcpFixture, regionBytes } from '../support/tcp-fixture.ts';
-import { loopbackAddress } from '../support/test-addresses.ts';
+import { findFreePort, loopbackAddress } from '../support/test-addresses.ts';
 
 const body = Buffer.alloc(64, 'evil');
 const write = { kind: frameKinds.write, body };
@@ -190,7 +189,7 @@ t.test(
   'tcp: a host can be given by name, and an invalid address is rejected with the reason',
   async (t) => {
     const [owner, initiator] = [createRecordingDevice(t, 'tcp'), createRecordingDevice(t, 'tcp')];
-    const port = await findFreeBasePort(1);
+    const port = await findFreePort();
     owner.device.listen(`localhost:${port}`);
     // The name is looked up in the background: repeated calls succeed.
     while (initiator.device.connect(`localhost:${port}`) === 0) await new Promise(setImmediate);

@@ -2,14 +2,9 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import type { CommandResult } from '../deployment/tools.ts';
 
 export const commandLine = join(import.meta.dirname, '../../deploy/cli.js');
-
-export type CommandResult = {
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-};
 
 /** Resolves when the command has exited. `wrapper`: a command that runs it, such as `nsenter`. */
 export async function verbatim(

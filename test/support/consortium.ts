@@ -9,7 +9,8 @@ import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { stopProcess } from '../../cli/machine/processes.ts';
 import { listOrdererFolders } from '../../cli/machine/unit.ts';
 import { ownCardFile } from '../../cli/network/home.ts';
-import { type CommandResult, verbatim } from './command-line.ts';
+import type { CommandResult } from '../deployment/tools.ts';
+import { verbatim } from './command-line.ts';
 import { makeTempFolder } from './temp-folder.ts';
 
 export type Server = {

@@ -1,7 +1,7 @@
 /** Kills a command at each of its steps in turn, and repeats it, until one run ends by itself. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { CommandResult } from './command-line.ts';
+import type { CommandResult } from '../deployment/tools.ts';
 
 const killer = join(import.meta.dirname, 'kill-at-new-step.js');
 const runsMax = 80;

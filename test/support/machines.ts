@@ -9,7 +9,7 @@ import { mkdtempSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { Test } from 'tap';
-import type { CommandResult } from './command-line.ts';
+import type { CommandResult } from '../deployment/tools.ts';
 import { type Host, skipReason as namespacesSkipReason } from './network-namespaces.ts';
 import { root } from './sources.ts';
 

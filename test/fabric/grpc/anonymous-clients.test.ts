@@ -4,7 +4,6 @@ import { connect as connectTcp } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ChannelCredentials } from '@grpc/grpc-js';
 import t from 'tap';
-import { serverTls } from '../support/certificates.ts';
 import {
   connect,
   member,
@@ -16,6 +15,7 @@ import {
 } from '../support/grpc-fixture.ts';
 import { TestOrganisation } from '../support/organisation.ts';
 import { greeting } from '../support/raw-http2.ts';
+import { serverTls } from '../support/server-tls.ts';
 
 const stranger = new TestOrganisation('OtherMSP').identity('eve', { units: ['client'] });
 

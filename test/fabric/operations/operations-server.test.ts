@@ -3,11 +3,12 @@ import { fabricMetrics } from '../../../fabric/operations/channel-metrics.ts';
 import { LogLevels } from '../../../fabric/operations/log-levels.ts';
 import { createFabricOperations, type RoutesOptions } from '../../../fabric/operations/routes.ts';
 import type { Host } from '../../../orderer/host/host.ts';
-import { serverTls, TestAuthority } from '../support/certificates.ts';
+import { TestAuthority } from '../support/certificates.ts';
 import { createHost, credentialsOf } from '../support/host.ts';
 import { startServer } from '../support/http.ts';
 import { MemoryChannel, MemoryRegistrar } from '../support/memory-channels.ts';
 import { memoryConfig, TestOrganisation } from '../support/organisation.ts';
+import { serverTls } from '../support/server-tls.ts';
 
 async function operations(t: Test, changes: Partial<RoutesOptions> = {}, host?: Host) {
   return createFabricOperations(host ?? (await createHost(t)), {

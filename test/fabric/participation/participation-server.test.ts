@@ -13,10 +13,11 @@ import { encodeEnvelope, encodePayload, headerTypes } from '../../../ledger/enve
 import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { root } from '../../support/sources.ts';
-import { serverTls, TestAuthority } from '../support/certificates.ts';
+import { TestAuthority } from '../support/certificates.ts';
 import { credentialsOf } from '../support/host.ts';
 import { startServer } from '../support/http.ts';
 import { MemoryRegistrar } from '../support/memory-channels.ts';
+import { serverTls } from '../support/server-tls.ts';
 import { encodeForm } from './form.ts';
 
 const channelsPath = '/participation/v1/channels';

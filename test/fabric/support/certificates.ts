@@ -1,6 +1,5 @@
 /** Authorities that issue TLS certificates and identities. All keys are P-256. */
 import { type KeyObject, X509Certificate } from 'node:crypto';
-import type { TlsFiles } from '../../../fabric/settings/tls-files.ts';
 import { signerFromKey } from '../../../ledger/crypto/node.ts';
 import type { Signer } from '../../../ledger/crypto-interface.ts';
 import {
@@ -91,16 +90,4 @@ function serverExtensions(hosts: readonly string[]): Uint8Array[] {
 /** `YYMMDDhhmmssZ`, for years up to 2049. */
 function utcTime(ms: number): string {
   return `${new Date(ms).toISOString().replace(/\D/g, '').slice(2, 14)}Z`;
-}
-
-/** The files of a server at 127.0.0.1. Its clients need a certificate of the same authority. */
-export function serverTls(authority: TestAuthority, changes: Partial<TlsFiles> = {}): TlsFiles {
-  const server = authority.issue({ name: 'server', hosts: ['127.0.0.1'] });
-  return {
-    certificate: server.certificate,
-    privateKey: server.privateKeyPem,
-    clientAuthRequired: true,
-    clientRoots: [authority.certificate],
-    ...changes,
-  };
 }

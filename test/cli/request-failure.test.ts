@@ -1,0 +1,33 @@
+/** The exit codes that a command gives the errors of the client library. `fetch` is a mock. */
+import t from 'tap';
+import { requestFailure } from '../../cli/client/connection.ts';
+import { AbandonedBlockError } from '../../client/abandoned-blocks.ts';
+import { Client } from '../../client/client.ts';
+import { Writer } from '../support/fake-port.ts';
+
+const answering = (status: number, code: string) => () =>
+  Response.json({ status, code, detail: code }, { status });
+const withoutCredentials = answering(401, 'no-credentials');
+
+function losingConnection(): never {
+  throw new TypeError('fetch failed', { cause: { code: 'UND_ERR_SOCKET' } });
+}
+
+function submitTo(...orderers: (() => Response)[]): Promise<unknown> {
+  const client = new Client({
+    orderers: orderers.map((_, index) => `http://127.0.0.1/${index}`),
+    retryMs: 0,
+    fetch: async (url) => orderers[Number(url.split('/')[3])]!(),
+  });
+  return client.submit(new Writer().envelope('a')).catch(requestFailure);
+}
+
+t.test('exit code: a rejection counts only if no orderer may have accepted', async (t) => {
+  const others = [withoutCredentials, withoutCredentials];
+  t.match(await submitTo(answering(503, 'pool-full'), ...others), { exitCode: 7 });
+  t.match(await submitTo(losingConnection, withoutCredentials, ...others), { exitCode: 5 });
+});
+
+t.test('exit code: an abandoned block fails the verification', async (t) => {
+  t.match(requestFailure(new AbandonedBlockError(3)), { exitCode: 6, message: /block 3/ });
+});
