@@ -1,7 +1,3 @@
-/** What only the fault model or a protocol may know is written nowhere else in the product. */
-
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import t from 'tap';
 import { pbftFrameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { pbftRecordKinds } from '../../orderer/consensus/pbft/wire/records.ts';
@@ -9,28 +5,11 @@ import { twoPhaseFrameKinds } from '../../orderer/consensus/two-phase/wire/codec
 import { twoPhaseRecordKinds } from '../../orderer/consensus/two-phase/wire/records.ts';
 import { frameKinds, logFrameKind } from '../../orderer/encoding/frame-kinds.ts';
 import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
+import { productFolders, sources } from '../support/sources.ts';
 
-const root = join(import.meta.dirname, '../../..');
-const folders = [
-  'api',
-  'base',
-  'bench',
-  'cli',
-  'coordination',
-  'deploy',
-  'fabric',
-  'ledger',
-  'orderer',
-];
-const files = folders
-  .flatMap((folder) =>
-    readdirSync(join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`),
-  )
-  .filter((path) => /\.(ts|mjs)$/.test(path))
-  .map((path) => {
-    const text = readFileSync(join(root, path), 'utf8');
-    return { path, code: text.replace(/\/\*[\s\S]*?\*\/|\/\/ .*/g, '') };
-  });
+const files = sources(productFolders).map(({ path, text }) => {
+  return { path, code: text.replace(/\/\*[\s\S]*?\*\/|\/\/ .*/g, '') };
+});
 
 const filesWith = (pattern: RegExp): string[] =>
   files.filter(({ code }) => pattern.test(code)).map(({ path }) => path);

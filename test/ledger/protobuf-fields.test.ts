@@ -1,10 +1,9 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import protos from '@hyperledger/fabric-protos';
 import t from 'tap';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { layouts } from '../../ledger/protobuf-layouts.ts';
 import { fieldsOf, type MessageName } from '../../ledger/protobuf-messages.ts';
+import { sources } from '../support/sources.ts';
 
 type Generated = { readonly prototype: Record<string, unknown> };
 
@@ -65,15 +64,8 @@ t.test('protobuf fields: no source file names a field by a bare number', async (
     /\.(uint|uint32|int32|bytes|message|items|texts?|repeated)\(\d/,
     /\b(reader|response|fields)\.number [!=]== [1-9]/i,
   ];
-  const root = join(import.meta.dirname, '../../..');
-  for (const folder of ['api', 'bench', 'cli', 'coordination', 'fabric', 'ledger', 'orderer']) {
-    const files = readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' });
-    const found = files
-      .filter((file) => file.endsWith('.ts'))
-      .filter((file) => {
-        const source = readFileSync(join(root, folder, file), 'utf8');
-        return bareNumbers.some((pattern) => pattern.test(source));
-      });
-    t.strictSame(found, [], folder);
-  }
+  const found = sources(['api', 'bench', 'cli', 'coordination', 'fabric', 'ledger', 'orderer'])
+    .filter(({ text }) => bareNumbers.some((pattern) => pattern.test(text)))
+    .map(({ path }) => path);
+  t.strictSame(found, []);
 });

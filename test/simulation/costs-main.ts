@@ -1,12 +1,14 @@
 /** `npm run costs`: prints a table of the costs for 4 to 64 orderers. */
-import { Command, Option } from 'commander';
-import { integerParser } from '../../cli/terminal/output.ts';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { consentersMax } from '../../ledger/config/membership.ts';
 import { faultModelNames } from '../../ledger/fault-model.ts';
 import { type Costs, countCosts } from './costs.ts';
 
-const parseCount = integerParser(4, consentersMax);
-const parseCounts = (text: string): number[] => text.split(',').map((each) => parseCount(each));
+function parseCounts(text: string): number[] {
+  const counts = text.split(',').map(Number);
+  if (counts.every((n) => Number.isInteger(n) && n >= 4 && n <= consentersMax)) return counts;
+  throw new InvalidArgumentError(`Each must be a whole number from 4 to ${consentersMax}.`);
+}
 
 const { orderers, faultModel } = new Command('npm run costs --')
   .description('Counts what one decision and one view change cost each simulated orderer.')

@@ -1,4 +1,4 @@
-/** Reads the project's source files and their imports, for `tidy.test.ts`. */
+/** Reads the project's source files and their imports. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
@@ -38,18 +38,20 @@ export const productFolders = [
   'rdma-binding',
 ];
 
-/** All TypeScript and JavaScript files in these folders. */
+/** All TypeScript and JavaScript files in these folders. A checkout may lack those of the outer projects. */
 export function sources(folders: readonly string[]): Source[] {
-  return folders.flatMap((name) =>
-    readdirSync(join(root, name), { recursive: true, encoding: 'utf8' })
-      .filter((file) => /\.(ts|mjs)$/.test(file))
-      .sort()
-      .map((file) => {
-        const path = join(name, file);
-        const text = readFileSync(join(root, path), 'utf8');
-        return { path, text, imports: importsOf(path, text) };
-      }),
-  );
+  return folders
+    .filter((name) => existsSync(join(root, name)))
+    .flatMap((name) =>
+      readdirSync(join(root, name), { recursive: true, encoding: 'utf8' })
+        .filter((file) => /\.(ts|mjs)$/.test(file))
+        .sort()
+        .map((file) => {
+          const path = join(name, file);
+          const text = readFileSync(join(root, path), 'utf8');
+          return { path, text, imports: importsOf(path, text) };
+        }),
+    );
 }
 
 function importsOf(path: string, text: string): Import[] {
