@@ -34,7 +34,7 @@ files_of() { printf 'test/%s*.test.ts ' "${@%.test}"; }
 common_triggers='
   api base bench cli client coordination counter deploy fabric ledger native orderer package proofs rdma-binding
   .ci/parts.sh .ci/set-up.sh .npmrc package.json package-lock.json tsconfig.json docs/examples
-  test/run.ts test/support test/deployment/tools.ts test/fabric test/ledger test/vectors'
+  test/run.ts test/support test/support/programs.ts test/fabric test/ledger test/vectors'
 declare -A triggers_of=(
   [simulations]="$(files_of "${simulator_tests[@]}") test/consensus test/proofs test/simulation test/twins"
   [features]="$(files_of "${feature_tests[@]}") test/api test/cli test/cluster test/conformance test/coordination
@@ -52,7 +52,7 @@ declare -A triggers_of=(
     .ci/run .ci/release.mjs .github .gitignore CHANGELOG.md"
   [native]="$(files_of rdma-binding/ transport/ ledger/bulk/ base/urgent-writes)
     test/conformance test/consensus test/deployment test/native test/rdma-binding test/transport"
-  [verbs]="$(files_of vm/) test/cluster test/conformance test/deployment test/simulation/seeded-random.ts test/vm"
+  [verbs]="$(files_of vm/) test/cluster test/conformance test/deployment test/support/seeded-random.ts test/vm"
   [built]="$(files_of built/) test/built test/deployment .dockerignore Dockerfile LICENSE
     docs/coordination-deployment.md docs/kubernetes.md"
 )

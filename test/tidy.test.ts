@@ -156,7 +156,10 @@ t.test('tests: every test file has a test, and none is skipped', async (t) => {
 /** True if the file has tests, or runs a conformance suite or tables of killed commands. */
 function hasTest(source: Source): boolean {
   const usesSuite = source.imports.some(
-    ({ to }) => to.startsWith('test/conformance/') || to === 'test/killed-commands/run-tables.ts',
+    ({ to }) =>
+      to.startsWith('test/conformance/') ||
+      to.endsWith('/network-suite.ts') ||
+      to === 'test/killed-commands/run-tables.ts',
   );
   return usesSuite || /\.test\(/.test(codeOf(source));
 }

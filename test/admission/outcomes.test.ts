@@ -6,8 +6,8 @@ import { toHex } from '../../base/text.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
 import type { Place } from '../../ledger/types.ts';
-import { until } from '../deployment/tools.ts';
 import { createAdmission, envelope } from '../support/admission.ts';
+import { until } from '../support/programs.ts';
 import { TestCluster } from '../support/test-cluster.ts';
 
 const certified = { wait: 'certified', timeoutMs: 60_000 } as const;

@@ -17,9 +17,9 @@ import type { OpenApiDocument } from '../../api/pages/reference/document.ts';
 import { Client } from '../../client/client.ts';
 import { NodeConnection } from '../../client/node-connection.ts';
 import { createOperationsServer } from '../../orderer/host/operations/operations-server.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
 import { damage } from '../support/damage.ts';
 import { Writer } from '../support/fake-port.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { bearer, policyOf, startGuardedApi, testClients } from './guarded-api.ts';
 
 const writer = new Writer();

@@ -5,8 +5,8 @@ import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import t from 'tap';
 import { NodeConnection } from '../../client/node-connection.ts';
 import { encodeList } from '../../ledger/envelope.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
 import { Writer } from '../support/fake-port.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { startTestApi, until } from '../support/test-api.ts';
 
 const writer = new Writer();

@@ -21,12 +21,12 @@ import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import {
   type ReleasedContents,
   releasedFormats,
   unpackReleased,
-} from '../support/released-network.ts';
+} from '../networks/released-network.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';

@@ -11,7 +11,7 @@ import {
 } from '../../base/limits/connection-limit.ts';
 import { descriptorsMax } from '../../base/limits/descriptors.ts';
 import { EvictionOrder } from '../../base/limits/eviction-order.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 
 function connect(addConnection: (socket: Socket) => void, remoteAddress: string): Socket {
   const socket = Object.assign(new EventEmitter(), {

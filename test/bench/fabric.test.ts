@@ -14,7 +14,7 @@ import { encodeBroadcastResponse } from '../../fabric/grpc/responses.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes, parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.test('fabric load: signs unique transactions that the channel accepts', async (t) => {

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { Test } from 'tap';
 import type { Manifest } from '../deployment/chart.ts';
-import { outputOf, toolEnvironment, until } from '../deployment/tools.ts';
 import { type Host, makeHosts } from '../support/network-namespaces.ts';
+import { outputOf, toolEnvironment, until } from '../support/programs.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 
 export const apiServerPort = 6443;

@@ -5,8 +5,8 @@ import t, { type Test } from 'tap';
 import { version } from '../../base/version.ts';
 import { ordererFolder } from '../../cli/fabric/home.ts';
 import { makeVolume } from '../deployment/containers.ts';
-import { outputOf, run, skipReason, until } from '../deployment/tools.ts';
 import { makeHosts } from '../support/network-namespaces.ts';
+import { outputOf, run, skipReason, until } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { buildImages, type ImageContainer, type Images } from './images.ts';
 

@@ -4,8 +4,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import type { Mount, RunningContainer, Variables } from '../deployment/containers.ts';
-import { outputOf, run } from '../deployment/tools.ts';
 import type { Host } from '../support/network-namespaces.ts';
+import { outputOf, run } from '../support/programs.ts';
 
 export type Target = 'verbatim' | 'fabric-orderer';
 

@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { readProjectFile } from '../deployment/tools.ts';
+import { readProjectFile } from '../support/programs.ts';
 import { productFolders, root, sources } from '../support/sources.ts';
 import { listProjectFiles } from './checkout.ts';
 

@@ -1,7 +1,7 @@
 /** The workflows for a hosted CI. Only the host can run them. */
 import t from 'tap';
 import { parse } from 'yaml';
-import { readProjectFile, run, skipReason } from '../deployment/tools.ts';
+import { readProjectFile, run, skipReason } from '../support/programs.ts';
 
 type Job = { readonly permissions?: unknown; readonly steps: readonly { readonly run?: string }[] };
 

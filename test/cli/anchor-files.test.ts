@@ -5,8 +5,8 @@ import t from 'tap';
 import { rootOf } from '../../client/light/configs.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeAnchor } from '../../ledger/verify/anchor.ts';
-import { verbatim } from '../support/command-line.ts';
-import { unpackReleased } from '../support/released-network.ts';
+import { verbatim } from '../networks/command-line.ts';
+import { unpackReleased } from '../networks/released-network.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 /** Returns the text of the anchor. */

@@ -13,7 +13,7 @@ import { type Card, consenterOf } from '../../ledger/consortium/card.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { canonicalPem } from '../../ledger/public-key.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { parties } from './consortium/proposed-chain.ts';
 

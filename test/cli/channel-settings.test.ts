@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { parseSettings } from '../../cli/commands/settings.ts';
 import { defaultSettings } from '../../ledger/config/settings.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { root } from '../support/sources.ts';
 
 t.test('channel settings: one table has each with its default and its meaning', async (t) => {

@@ -16,11 +16,11 @@ import t, { type Test } from 'tap';
 import { commandGroups } from '../../cli/commands/command-groups.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
-import { fabricGenesis, root } from '../ledger/vectors.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import type { FakeOptions } from '../support/fake-port.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { startTestApi } from '../support/test-api.ts';
+import { fabricGenesis, root } from '../support/vectors.ts';
 
 /**
  * Starts a test API, and creates a home with its block 0 and a client key. `run` runs a command

@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { start } from '../counter/counter-process.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.test('verbatim counter: creates, shows and renews a counter, running or not', async (t) => {

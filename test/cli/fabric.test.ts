@@ -7,7 +7,7 @@ import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { proposeUpdate } from '../../ledger/fabric/update.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 async function createHome(t: Test) {

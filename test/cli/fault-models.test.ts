@@ -19,7 +19,7 @@ import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { formatCounter } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const home = join(await makeTempFolder(t), 'home');

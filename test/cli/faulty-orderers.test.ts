@@ -18,7 +18,7 @@ import { concat, toUtf8 } from '../../ledger/protobuf.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { makeEvidence } from '../../ledger/verify/evidence.ts';
 import { mockOrderers, problemResponse } from '../client/mock-orderers.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { Writer } from '../support/fake-port.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { startTestApi } from '../support/test-api.ts';

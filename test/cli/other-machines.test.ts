@@ -8,7 +8,7 @@ import {
   findOtherMachine,
   requireThisMachine,
 } from '../../cli/network/other-machines.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const options = {

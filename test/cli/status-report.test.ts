@@ -3,7 +3,7 @@ import type { OrdererStatus } from '../../cli/client/orderer-states.ts';
 import { faultModelNotes, statusNotes, statusRows } from '../../cli/client/status-report.ts';
 import { missingSettingNotes, restRemedy } from '../../cli/network/recommended-settings.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { TwinChain } from '../support/twin-chain.ts';
 

@@ -8,7 +8,7 @@ import t, { type Test } from 'tap';
 import { toHex } from '../../base/text.ts';
 import { nonceOf, ResultCheck } from '../../cli/client/repeated-inputs.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
-import { commandLine, verbatim } from '../support/command-line.ts';
+import { commandLine, verbatim } from '../networks/command-line.ts';
 import { FakeChannel, type FakeOptions, transactionIdOf, Writer } from '../support/fake-port.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { startTestApi, until } from '../support/test-api.ts';

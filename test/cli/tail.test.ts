@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { Writer } from '../support/fake-port.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { startTestApi } from '../support/test-api.ts';

@@ -16,8 +16,8 @@ import { readSettings, settingsFile, writeJson } from '../../cli/network/orderer
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import { type Credentials, createFetch } from '../../client/credentials.ts';
-import { verbatim } from '../support/command-line.ts';
-import { operationsPort } from '../support/operations-port.ts';
+import { verbatim } from '../networks/command-line.ts';
+import { operationsPort } from '../networks/operations-port.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 
 const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });

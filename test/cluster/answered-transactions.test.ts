@@ -11,8 +11,8 @@ import { apiUrl, channelUrl, counterHome, ordererHome } from '../../cli/network/
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
-import { verbatim } from '../support/command-line.ts';
-import { buildEarlierVersion } from '../support/other-versions.ts';
+import { verbatim } from '../networks/command-line.ts';
+import { buildEarlierVersion } from '../networks/other-versions.ts';
 import { kill } from './loaded-network.ts';
 
 async function startNetwork(t: Test, faultModel: FaultModelName, settings = {}) {

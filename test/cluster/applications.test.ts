@@ -13,7 +13,7 @@ import {
   signerFromPem,
   verifyProof,
 } from '../../package/node.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
 

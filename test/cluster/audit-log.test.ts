@@ -8,8 +8,8 @@ import { dirname, join } from 'node:path';
 import t from 'tap';
 import { apiUrl } from '../../cli/network/home.ts';
 import { startNetwork } from '../coordination/processes.ts';
-import { commandLine } from '../support/command-line.ts';
-import { readShellBlocks } from '../support/manual-pages.ts';
+import { commandLine } from '../networks/command-line.ts';
+import { readShellBlocks } from '../networks/manual-pages.ts';
 import { root } from '../support/sources.ts';
 
 const skipReason = (): string | false =>

@@ -8,7 +8,7 @@ import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, counterHome, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const own = await startBenchNetwork({

@@ -6,7 +6,7 @@ import { measureFailovers } from '../../bench/rest/failover.ts';
 import { ordererPids, startBenchNetwork } from '../../bench/rest/network.ts';
 import { eventKinds } from '../../bench/rest/timeline/events.ts';
 import { serverScript } from '../coordination/installed-zookeeper.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const shortRun = ['--warmup', '0.1', '--duration', '0.2'];

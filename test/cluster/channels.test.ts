@@ -10,8 +10,8 @@ import { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { nextIncarnation } from '../../orderer/recovery/incarnation.ts';
-import { verbatim } from '../support/command-line.ts';
-import { makeFurtherGenesis } from '../support/further-channels.ts';
+import { verbatim } from '../networks/command-line.ts';
+import { makeFurtherGenesis } from '../networks/further-channels.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const ids = [1, 2, 3, 4];

@@ -33,7 +33,7 @@ import {
 } from '../../orderer/files/introduction.ts';
 import { createJournal } from '../../orderer/journal/disk-journal.ts';
 import { createIncarnation } from '../../orderer/recovery/incarnation.ts';
-import { commandLine, verbatim } from '../support/command-line.ts';
+import { commandLine, verbatim } from '../networks/command-line.ts';
 import { agreedAmong, approvalsOf, cardOf, termsOf } from '../support/consortium-parties.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { loopbackAddress } from '../support/test-addresses.ts';

@@ -26,9 +26,9 @@ import { configUpdate } from '../../ledger/updates/update.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
-import { commandsIn, createServers, type Server } from '../support/consortium.ts';
+import { isCertified } from '../networks/client-load.ts';
+import { commandsIn, createServers, type Server } from '../networks/consortium.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { isCertified } from './client-load.ts';
 import { kill } from './loaded-network.ts';
 
 const home = join(await makeTempFolder(t), 'founder');

@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { foundConsortium, type Server } from '../support/consortium.ts';
+import { foundConsortium, type Server } from '../networks/consortium.ts';
 import { addressOf, interrupt, requireOrderingInBothChannels } from './consortium-interruptions.ts';
 
 const { folder, servers, addServer, agree } = await foundConsortium(t);

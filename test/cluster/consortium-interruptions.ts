@@ -1,9 +1,9 @@
 /** What the tests share that kill the commands of a consortium with the channels main and trade. */
 import { basename, dirname } from 'node:path';
 import { findLitter } from '../killed-commands/files.ts';
-import { verbatim } from '../support/command-line.ts';
-import { type Server, untilReady } from '../support/consortium.ts';
-import { runWithInterruptions } from '../support/interruptions.ts';
+import { verbatim } from '../networks/command-line.ts';
+import { type Server, untilReady } from '../networks/consortium.ts';
+import { runWithInterruptions } from '../networks/interruptions.ts';
 
 export const interrupt = ({ home }: Server, ...args: string[]): Promise<string> =>
   runWithInterruptions(`${home}.steps`, (environment) =>

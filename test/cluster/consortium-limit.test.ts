@@ -1,8 +1,8 @@
 /** The limit of the disk in a consortium with two channels, where each member has its own. */
 import t from 'tap';
-import { until } from '../deployment/tools.ts';
-import { foundConsortium } from '../support/consortium.ts';
+import { foundConsortium } from '../networks/consortium.ts';
 import { sizeOf } from '../support/folder-size.ts';
+import { until } from '../support/programs.ts';
 
 t.test('disk limit: in a consortium, it prints the proposals with which it holds', async (t) => {
   const { servers, agree } = await foundConsortium(t);

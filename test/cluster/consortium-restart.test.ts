@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { foundConsortium, type Server, untilReady } from '../support/consortium.ts';
+import { foundConsortium, type Server, untilReady } from '../networks/consortium.ts';
 
 t.test('consortium: restarts all channels after losing two machines', async (t) => {
   const { folder, servers, addServer, agree } = await foundConsortium(t);

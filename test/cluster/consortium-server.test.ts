@@ -3,7 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { listOrdererFolders } from '../../cli/machine/unit.ts';
-import { foundConsortium, type Server, untilReady } from '../support/consortium.ts';
+import { foundConsortium, type Server, untilReady } from '../networks/consortium.ts';
 
 const { folder, servers, founding, addServer, agree } = await foundConsortium(t);
 const [alpha, beta, gamma, delta] = servers as [Server, Server, Server, Server];

@@ -8,7 +8,7 @@ import t from 'tap';
 import { attempt } from '../../base/attempt.ts';
 import { startNetwork } from '../coordination/processes.ts';
 import { connectClient } from '../coordination/service.ts';
-import { commandLine, verbatim } from '../support/command-line.ts';
+import { commandLine, verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
 

@@ -85,7 +85,7 @@ t.test('coordination: histories are linearizable under kills, pauses and partiti
 });
 
 t.test('coordination: clients get right answers while an orderer lies', async (t) => {
-  const program = join(import.meta.dirname, '../coordination/lying-orderer.js');
+  const program = join(import.meta.dirname, '../http-liar/lying-orderer.js');
   const env = { ...process.env, ...service.environment };
   const liar = spawn(process.execPath, [program], { env, stdio: ['ignore', 'pipe', 'inherit'] });
   t.teardown(() => liar.kill('SIGKILL'));

@@ -6,7 +6,7 @@ import { waitUntilAllVote } from '../../bench/rest/failover.ts';
 import { ordererPids, startBenchNetwork } from '../../bench/rest/network.ts';
 import { ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
-import { ClientLoad } from './client-load.ts';
+import { ClientLoad } from '../networks/client-load.ts';
 import { ServedChains } from './served-chains.ts';
 
 const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });

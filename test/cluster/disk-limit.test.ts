@@ -6,9 +6,9 @@ import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { logFileIn } from '../../cli/machine/launch.ts';
 import { apiUrl, channelUrl, ordererHome } from '../../cli/network/home.ts';
 import { readSettingsFile, settingsFile } from '../../cli/network/orderer-settings.ts';
-import { until } from '../deployment/tools.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { sizeOf } from '../support/folder-size.ts';
+import { until } from '../support/programs.ts';
 
 /** Eight clients for each URL send transactions of one size, until the sum is ordered. */
 async function write(urls: readonly string[], eachBytes: number, bytes: number): Promise<void> {

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { fabricChain } from '../ledger/vectors.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { readBlock } from '../support/block-reader.ts';
-import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { fabricChain } from '../support/vectors.ts';
 
 t.test('fabric: endorsed envelopes are ordered unchanged', async (t) => {
   const basePort = await findFreeBasePort(4);

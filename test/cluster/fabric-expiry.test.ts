@@ -17,9 +17,9 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readCertificate } from '../../ledger/fabric/certificates.ts';
 import { createConfigBlock } from '../../ledger/fabric/config-block.ts';
 import { withLowS } from '../../ledger/fabric/x509/low-s.ts';
-import { until } from '../deployment/tools.ts';
-import { toPem } from '../ledger/fabric/msp/certificate-writer.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
+import { toPem } from '../support/fabric/certificate-writer.ts';
+import { until } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const dayMs = 86_400_000;

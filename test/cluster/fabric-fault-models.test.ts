@@ -17,9 +17,9 @@ import { stopCounter } from '../../cli/supervisor/counters.ts';
 import { Supervisor } from '../../cli/supervisor/supervisor.ts';
 import { createCounter } from '../../counter/process/folder.ts';
 import { formatCounter } from '../../ledger/counters.ts';
-import type { CommandResult } from '../deployment/tools.ts';
 import { joinSecondChannel, startNetwork } from '../fabric/support/cli-network.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
+import type { CommandResult } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 /** A failure shows the error output of the command, which `t.match` would leave out. */

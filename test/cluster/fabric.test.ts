@@ -22,7 +22,7 @@ import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
 import { hasFastPath } from '../../ledger/fabric/fast-path-field.ts';
 import { joinSecondChannel } from '../fabric/support/cli-network.ts';
 import { connect, Responses, signedEnvelope } from '../fabric/support/grpc-fixture.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 /** Orders a transaction of Org1 at one orderer and reads it from another, with Hyperledger's packages. */

@@ -8,7 +8,7 @@ import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { counterHome } from '../../cli/network/home.ts';
 import { ordererProgram } from '../../cli/network/orderers.ts';
 import { readCounter } from '../../counter/process/folder.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const folder = await makeTempFolder(t);

@@ -10,9 +10,9 @@ import { openNetwork } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
-import { verbatim } from '../support/command-line.ts';
+import { ClientLoad } from '../networks/client-load.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { ClientLoad } from './client-load.ts';
 
 export async function startLoadedNetwork(t: Test, flags: string) {
   const home = join(await makeTempFolder(t), 'home');

@@ -6,8 +6,8 @@ import { draftChange } from '../../cli/consortium/draft.ts';
 import { readProposal, writeProposal } from '../../cli/consortium/proposal-file.ts';
 import { readTerms, verifyChains } from '../../cli/consortium/review.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { verbatim } from '../support/command-line.ts';
-import { createServers, type Server, untilReady } from '../support/consortium.ts';
+import { verbatim } from '../networks/command-line.ts';
+import { createServers, type Server, untilReady } from '../networks/consortium.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 /** They differ only at their ends. */

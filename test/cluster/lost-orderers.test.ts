@@ -7,7 +7,7 @@ import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
 t.teardown(() => own.close());

@@ -1,6 +1,6 @@
 /** The steps with archives that earlier manuals had, and the way from such a network to the commands with `--ssh`. */
 import t, { type Test } from 'tap';
-import type { Machine } from '../support/machines.ts';
+import type { Machine } from '../networks/machines.ts';
 import {
   administer,
   atAdministrator,

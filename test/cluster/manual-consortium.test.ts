@@ -2,9 +2,9 @@
 import { copyFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { untilReady } from '../support/consortium.ts';
-import { type Machine, skipReason } from '../support/machines.ts';
-import { readShellBlocks } from '../support/manual-pages.ts';
+import { untilReady } from '../networks/consortium.ts';
+import { type Machine, skipReason } from '../networks/machines.ts';
+import { readShellBlocks } from '../networks/manual-pages.ts';
 import { checkouts, installVerbatim, Site } from './manual-site.ts';
 
 type Server = Machine & { readonly name: string };

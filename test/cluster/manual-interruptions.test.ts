@@ -1,7 +1,7 @@
 /** The administrator's commands with `--ssh` are killed at each of their steps, and repeated. */
 import { join } from 'node:path';
 import t from 'tap';
-import { runWithInterruptions } from '../support/interruptions.ts';
+import { runWithInterruptions } from '../networks/interruptions.ts';
 import {
   checkouts,
   installVerbatim,
@@ -13,7 +13,7 @@ import {
 
 /** The paths as the administrator's machine sees them. */
 const variables =
-  'NODE_OPTIONS=--import=/opt/verbatim/out/test/support/kill-at-new-step.js VERBATIM_TEST_STEPS=/root/steps';
+  'NODE_OPTIONS=--import=/opt/verbatim/out/test/networks/kill-at-new-step.js VERBATIM_TEST_STEPS=/root/steps';
 
 t.test('manual: commands by ssh survive interruptions', { skip: skipReason() }, async (t) => {
   const site = await Site.create(t, { pages: ['docs/operations.md'], checkouts });

@@ -1,7 +1,7 @@
 /** Pastes the blocks of the tour on a machine of its own, whose default ports are free. */
 import t from 'tap';
-import { bootMachine, skipReason } from '../support/machines.ts';
-import { readShellBlocks } from '../support/manual-pages.ts';
+import { bootMachine, skipReason } from '../networks/machines.ts';
+import { readShellBlocks } from '../networks/manual-pages.ts';
 import { makeHosts } from '../support/network-namespaces.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';

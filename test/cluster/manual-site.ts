@@ -3,15 +3,15 @@ import { appendFileSync, copyFileSync, existsSync, rmSync, writeFileSync } from 
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
-import type { CommandResult } from '../deployment/tools.ts';
 import {
   bootMachine,
   type Checkouts,
   type Machine,
   skipReason as machinesSkipReason,
-} from '../support/machines.ts';
-import { linesThatFail, readShellBlocks, type ShellBlock } from '../support/manual-pages.ts';
+} from '../networks/machines.ts';
+import { linesThatFail, readShellBlocks, type ShellBlock } from '../networks/manual-pages.ts';
 import { type Host, makeHosts } from '../support/network-namespaces.ts';
+import type { CommandResult } from '../support/programs.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { TestAuthority } from '../support/test-certificates.ts';

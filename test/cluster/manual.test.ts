@@ -3,7 +3,7 @@
  * them, it gives the commands the wrong conditions that they must detect.
  */
 import t, { type Test } from 'tap';
-import type { Machine } from '../support/machines.ts';
+import type { Machine } from '../networks/machines.ts';
 import {
   administer,
   atAdministrator,

@@ -4,8 +4,8 @@ import t from 'tap';
 import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
-import { verbatim } from '../support/command-line.ts';
-import { skipReason } from '../support/machines.ts';
+import { verbatim } from '../networks/command-line.ts';
+import { skipReason } from '../networks/machines.ts';
 
 t.test('network replace: a mount point is refused at once', { skip: skipReason() }, async (t) => {
   const own = await createBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });

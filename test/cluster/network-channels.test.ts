@@ -30,7 +30,7 @@ import {
 } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const home = join(await makeTempFolder(t), 'home');

@@ -8,8 +8,8 @@ import { pidFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { findRunningPid } from '../../cli/machine/processes.ts';
 import { ordererHome } from '../../cli/network/home.ts';
+import { commandLine, verbatim } from '../networks/command-line.ts';
 import { allowedCores } from '../support/allowed-cores.ts';
-import { commandLine, verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 /** Runs `npm start` in a process group of its own, like a terminal that can be closed. */

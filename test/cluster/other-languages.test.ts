@@ -10,7 +10,7 @@ import { apiUrl, genesisFile, keyFile } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import type { Receipt } from '../../ledger/verify/receipt.ts';
 import { examples, python, skipReason } from '../examples/python.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { findSchemaViolations } from '../support/openapi-check.ts';
 
 // In this mode, orderers that are killed lose their votes, so the administrator can restart them.

@@ -21,7 +21,7 @@ import { request } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verifyCheckpoint } from '../../proofs/checkpoint.ts';
 import { verifyProof } from '../../proofs/proof.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { kill } from './loaded-network.ts';
 
 const own = await createBenchNetwork({

@@ -11,8 +11,8 @@ import { openNetwork, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
-import { verbatim } from '../support/command-line.ts';
-import { ClientLoad } from './client-load.ts';
+import { ClientLoad } from '../networks/client-load.ts';
+import { verbatim } from '../networks/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
 t.teardown(() => own.close());

@@ -17,8 +17,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { Client } from '../../client/client.ts';
-import { verbatim } from '../support/command-line.ts';
-import { releasedFormats, unpackReleased } from '../support/released-network.ts';
+import { verbatim } from '../networks/command-line.ts';
+import { releasedFormats, unpackReleased } from '../networks/released-network.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 type Chain = Pick<Awaited<ReturnType<typeof unpackReleased>>, 'blocks' | 'transactions'>;

@@ -10,7 +10,7 @@ import { initNetwork } from '../../cli/network/create-network.ts';
 import { fetchHealth } from '../../cli/network/health.ts';
 import { apiPort, apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { ordererProgram } from '../../cli/network/orderers.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const title = 'network: add, rekey, replace, remove, settings and restart work by URL';

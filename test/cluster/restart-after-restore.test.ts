@@ -10,7 +10,7 @@ import { apiUrl, keyFile, openNetwork, ordererHome } from '../../cli/network/hom
 import { newestConfigFile } from '../../cli/network/newest-config.ts';
 import { fetchChannelState, supervise } from '../../cli/network/orderers.ts';
 import { waitForState } from '../../cli/supervisor/orderer-state.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });

@@ -10,7 +10,7 @@ import { fetchHealth } from '../../cli/network/health.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { copyLiveFolder } from '../support/live-copy.ts';
 
 const own = await startBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });

@@ -7,8 +7,8 @@ import { channelFolder, ordererFolder } from '../../cli/fabric/home.ts';
 import { counterHome, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { startNetwork } from '../fabric/support/cli-network.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { filesIn, uncheckedFilesIn } from '../recovery/file-damage.ts';
-import { verbatim } from '../support/command-line.ts';
 
 function halve(path: string): void {
   const bytes = readFileSync(path);

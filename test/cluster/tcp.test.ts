@@ -1,3 +1,3 @@
-import { networkSuite } from '../conformance/network.ts';
+import { networkSuite } from '../networks/network-suite.ts';
 
 networkSuite('tcp', 'hybrid');

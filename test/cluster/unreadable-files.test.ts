@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { genesisFile, networkFile, ordererHome } from '../../cli/network/home.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 
 const own = await createBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });
 t.teardown(() => own.close());

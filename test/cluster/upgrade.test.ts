@@ -23,16 +23,16 @@ import { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { configOf, configUpdate } from '../../ledger/updates/update.ts';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
-import { verbatim } from '../support/command-line.ts';
-import { operationsPort } from '../support/operations-port.ts';
+import { ClientLoad } from '../networks/client-load.ts';
+import { verbatim } from '../networks/command-line.ts';
+import { operationsPort } from '../networks/operations-port.ts';
 import {
   buildEarlierVersion,
   buildNextVersion,
   greetingText,
   nextProtocol,
-} from '../support/other-versions.ts';
+} from '../networks/other-versions.ts';
 import { until } from '../support/test-api.ts';
-import { ClientLoad } from './client-load.ts';
 import { ServedChains } from './served-chains.ts';
 
 const [earlier, next] = [buildEarlierVersion(), buildNextVersion()];

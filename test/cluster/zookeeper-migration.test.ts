@@ -11,8 +11,8 @@ import {
 } from '../coordination/installed-zookeeper.ts';
 import { startNetwork } from '../coordination/processes.ts';
 import { writeSampleTree } from '../coordination/sample-tree.ts';
-import { commandLine } from '../support/command-line.ts';
-import { readShellBlocks } from '../support/manual-pages.ts';
+import { commandLine } from '../networks/command-line.ts';
+import { readShellBlocks } from '../networks/manual-pages.ts';
 
 t.test(
   'manual: the steps that replace a ZooKeeper work as pasted',

@@ -11,7 +11,7 @@ import {
   xids,
 } from '../../coordination/wire/protocol.ts';
 import { JuteReader, readText } from '../../ledger/coordination/jute.ts';
-import type { SeededRandom } from '../simulation/seeded-random.ts';
+import type { SeededRandom } from '../support/seeded-random.ts';
 import { bodyOf, type Request, request, withParts } from './comparison/request.ts';
 import { jute, RawClient } from './raw-client.ts';
 

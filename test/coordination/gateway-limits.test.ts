@@ -8,7 +8,7 @@ import { outstandingOf } from '../../coordination/gateway/view.ts';
 import { isInSubtree } from '../../coordination/wire/paths.ts';
 import { codes, opcodes, watchModes, xids } from '../../coordination/wire/protocol.ts';
 import { writeText } from '../../ledger/coordination/jute.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { until } from '../support/test-api.ts';
 import { jute, RawClient, sendWord } from './raw-client.ts';
 import { connectClient, startGateway } from './service.ts';

@@ -12,7 +12,7 @@ import {
   writeAcl,
 } from '../../coordination/wire/protocol.ts';
 import { JuteReader } from '../../ledger/coordination/jute.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { createBody, jute, RawClient, type RawReply } from './raw-client.ts';
 import { connectClient, startGateway } from './service.ts';
 

@@ -6,7 +6,7 @@ import t from 'tap';
 import { findZooKeeper, startZooKeeper } from '../../bench/coordination/zookeeper.ts';
 import { importZooKeeper } from '../../coordination/import/import.ts';
 import { readZooKeeper } from '../../coordination/import/read-folder.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { until } from '../support/test-api.ts';
 import { readTree, writeRandomly } from './ensemble-writes.ts';
 import {

@@ -12,7 +12,7 @@ import { parseSnapshot } from '../../coordination/import/zookeeper-snapshot.ts';
 import { decodeAcl } from '../../coordination/state/acl.ts';
 import { containerTtl } from '../../coordination/state/tree.ts';
 import { opcodes, openAcl } from '../../coordination/wire/protocol.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { request } from './comparison/request.ts';
 import { sampleTtlMs } from './sample-tree.ts';

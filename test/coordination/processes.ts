@@ -6,8 +6,8 @@ import type { Test } from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { type Network, openNetwork } from '../../cli/network/home.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
-import type { CommandResult } from '../deployment/tools.ts';
-import { commandLine, verbatim } from '../support/command-line.ts';
+import { commandLine, verbatim } from '../networks/command-line.ts';
+import type { CommandResult } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 export type GatewayProcess = {

@@ -9,7 +9,7 @@ import { readSnapshot, writeSnapshot } from '../../coordination/chain/snapshot-f
 import { Snapshots } from '../../coordination/chain/snapshots.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';

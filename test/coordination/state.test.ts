@@ -23,7 +23,7 @@ import {
 } from '../../ledger/coordination/bundle.ts';
 import { JuteReader, type JuteWriter } from '../../ledger/coordination/jute.ts';
 import { auditBlock, type CertifiedBlock, readGenesis } from '../../ledger/verify/audit.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { MemoryChain } from './memory-chain.ts';
 import { createBody, jute } from './raw-client.ts';
 

@@ -3,7 +3,7 @@ import { FrameReader } from '../../coordination/wire/frame-reader.ts';
 import { encodeConnectRequest, parseConnectRequest } from '../../coordination/wire/handshake.ts';
 import { isValidPath } from '../../coordination/wire/paths.ts';
 import { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 
 t.test('jute: values are read as they were written, and each truncation is invalid', async (t) => {
   const values = [-1, -(2 ** 40), 2 ** 53 - 1, 'é€', null, '', '\xff\0', [1, -2]] as const;

@@ -8,7 +8,7 @@ import { Counter } from '../../counter/counter.ts';
 import type { CounterCall, CounterEpoch, Report } from '../../counter/interface.ts';
 import { sha256 } from '../../counter/process/platform.ts';
 import { epochDigestOf, signedBytesOf } from '../../counter/report.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { channel, digestOf, openCounters, platformWith, sign } from './counters.ts';
 
 const digests = [digestOf(0xaa), digestOf(0xbb)];

@@ -3,7 +3,7 @@ import t from 'tap';
 import { Counter, type CounterState } from '../../counter/counter.ts';
 import { type CounterAnswer, type CounterCall, identityOf } from '../../counter/interface.ts';
 import { Session } from '../../counter/session.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { channel, digestOf, openCounters, platformWith } from './counters.ts';
 
 function connect() {

@@ -2,9 +2,9 @@
 import t from 'tap';
 import { makeEvidence } from '../../ledger/verify/evidence.ts';
 import { approved, ProposedChain } from '../cli/consortium/proposed-chain.ts';
+import { serveChain } from '../support/served-chain.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { createTabOpener, findBarriers, see, skipReason } from './browser.ts';
-import { serveChain } from './served-chain.ts';
 
 const openTab = createTabOpener(t);
 

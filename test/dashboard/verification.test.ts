@@ -5,15 +5,15 @@ import t from 'tap';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { verifyProof } from '../../proofs/proof.ts';
-import { fabricChain, fabricGenesis, flipped } from '../ledger/vectors.ts';
 import { serveLog } from '../proofs/served-log.ts';
 import { anchorOf } from '../support/anchors.ts';
 import { raftChain } from '../support/raft-chain.ts';
+import { serveChain } from '../support/served-chain.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { TwinChain } from '../support/twin-chain.ts';
+import { fabricChain, fabricGenesis, flipped } from '../support/vectors.ts';
 import { createTabOpener, findBarriers, see, skipReason, verify } from './browser.ts';
-import { serveChain } from './served-chain.ts';
 
 const openTab = createTabOpener(t);
 

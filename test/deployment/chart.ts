@@ -1,6 +1,6 @@
 /** Renders the Helm chart. */
 import { parseAllDocuments } from 'yaml';
-import { outputOf } from './tools.ts';
+import { outputOf } from '../support/programs.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: objects of Kubernetes, as the chart renders them
 export type Manifest = any;

@@ -3,7 +3,9 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { idsUpTo } from '../../cli/machine/orderer-ids.ts';
+import { dashboardQueries } from '../networks/monitoring-queries.ts';
 import { makeHosts } from '../support/network-namespaces.ts';
+import { outputOf, skipReason, until } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import {
   type Container,
@@ -14,8 +16,6 @@ import {
   startContainer,
   type Variables,
 } from './containers.ts';
-import { dashboardQueries } from './queries.ts';
-import { outputOf, skipReason, until } from './tools.ts';
 
 type Service = {
   readonly entrypoint: readonly string[] | null;

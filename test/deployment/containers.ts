@@ -8,8 +8,8 @@ import { chownSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import type { Host } from '../support/network-namespaces.ts';
+import { readProjectFile, run } from '../support/programs.ts';
 import { root } from '../support/sources.ts';
-import { readProjectFile, run } from './tools.ts';
 
 /** The instructions of a stage of the Dockerfile, with those of the stage `system` that it extends. */
 function readImage(target: string) {

@@ -7,8 +7,9 @@ import { chmodSync, chownSync, existsSync, readFileSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import t from 'tap';
 import { ordererFolder } from '../../cli/fabric/home.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeHosts } from '../support/network-namespaces.ts';
+import { outputOf, readProjectFile, run, skipReason, until } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { type Manifest, render } from './chart.ts';
 import {
@@ -19,7 +20,6 @@ import {
   runRedirected,
   startContainer,
 } from './containers.ts';
-import { outputOf, readProjectFile, run, skipReason, until } from './tools.ts';
 import { commandOf, valuesOf } from './unit-file.ts';
 
 const tls = '/var/hyperledger/orderer/tls';

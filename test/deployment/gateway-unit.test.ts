@@ -9,11 +9,11 @@ import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
-import { commandLine, verbatim } from '../support/command-line.ts';
+import { commandLine, verbatim } from '../networks/command-line.ts';
+import { findMissing, isForGateways, readAlerts } from '../networks/monitoring-queries.ts';
+import { outputOf, readProjectFile, until } from '../support/programs.ts';
 import { root } from '../support/sources.ts';
 import { apiPort, createOrderers, hostOf, ids } from './orderers.ts';
-import { findMissing, isForGateways, readAlerts } from './queries.ts';
-import { outputOf, readProjectFile, until } from './tools.ts';
 import { commandOf, valuesOf } from './unit-file.ts';
 
 t.test(

@@ -3,9 +3,9 @@ import t from 'tap';
 import { parse } from 'yaml';
 import { faultModelNames, faultModelOf } from '../../ledger/fault-model.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
+import { run, skipReason } from '../support/programs.ts';
 import { chart, flags, type Manifest, render, template } from './chart.ts';
 import { image } from './containers.ts';
-import { run, skipReason } from './tools.ts';
 
 const rdma = ['rdma.enabled=true', 'rdma.addresses={10.9.0.1,10.9.0.2,10.9.0.3,fd00:9::4}'];
 

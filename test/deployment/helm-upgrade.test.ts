@@ -4,9 +4,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
+import { run, skipReason } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { template } from './chart.ts';
-import { run, skipReason } from './tools.ts';
 
 type PodState = 'ready' | 'notReady' | 'terminating' | 'missing';
 

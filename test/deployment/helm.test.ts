@@ -5,8 +5,9 @@ import { chmodSync, chownSync, readdirSync, readFileSync, rmSync, writeFileSync 
 import { join } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { makeHosts } from '../support/network-namespaces.ts';
+import { readProjectFile, run, skipReason, until } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 import { type Manifest, render } from './chart.ts';
@@ -17,7 +18,6 @@ import {
   runRedirected,
   startContainer,
 } from './containers.ts';
-import { readProjectFile, run, skipReason, until } from './tools.ts';
 
 t.test(
   'chart: orderers, counters and a gateway start from nothing, and an orderer with a lost volume does not vote as before',

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
 import { makeHosts } from '../support/network-namespaces.ts';
+import { outputOf, readProjectFile, skipReason, until } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { type Manifest, render } from './chart.ts';
 import { type Container, image, makeVolume, runContainer, startContainer } from './containers.ts';
-import { outputOf, readProjectFile, skipReason, until } from './tools.ts';
 
 t.test(
   'member: containers make their keys, join, follow the list of channels, and are restored',

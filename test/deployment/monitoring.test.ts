@@ -1,6 +1,5 @@
 /** The alerts and the Grafana dashboard, against promtool and the metrics of a running orderer. */
 import t from 'tap';
-import { createOrderers, hostOf, metricsPort } from './orderers.ts';
 import {
   counterSeries,
   dashboardQueries,
@@ -8,8 +7,9 @@ import {
   isForGateways,
   readAlerts,
   readDashboardTargets,
-} from './queries.ts';
-import { readProjectFile, run, skipReason, until } from './tools.ts';
+} from '../networks/monitoring-queries.ts';
+import { readProjectFile, run, skipReason, until } from '../support/programs.ts';
+import { createOrderers, hostOf, metricsPort } from './orderers.ts';
 
 t.test('alerts: each fires in a unit test', { skip: skipReason('promtool') }, async (t) => {
   const tests = 'test/deployment/alerts-test.yaml';

@@ -6,6 +6,7 @@ import { connect } from 'node:http2';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { clientsFile } from '../../cli/network/home.ts';
+import { readProjectFile, skipReason, toolEnvironment, until } from '../support/programs.ts';
 import {
   apiPort,
   createOrderers,
@@ -15,7 +16,6 @@ import {
   type Request,
   type TestOrderers,
 } from './orderers.ts';
-import { readProjectFile, skipReason, toolEnvironment, until } from './tools.ts';
 
 type Proxy = {
   readonly name: string;

@@ -7,10 +7,10 @@ import { version } from '../../base/version.ts';
 import { nodeOptions } from '../../cli/machine/launch.ts';
 import { ordererHome } from '../../cli/network/home.ts';
 import { ordererProgram } from '../../cli/network/orderers.ts';
+import { readProjectFile, run, skipReason, until } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { image } from './containers.ts';
 import { createOrderers, hostOf, metricsPort } from './orderers.ts';
-import { readProjectFile, run, skipReason, until } from './tools.ts';
 import { commandOf } from './unit-file.ts';
 
 const unit = readProjectFile('deploy/systemd/verbatim-orderer@.service');

@@ -2,8 +2,8 @@ import { strict as assert } from 'node:assert';
 import t from 'tap';
 import { makeEvidence } from '../../ledger/verify/evidence.ts';
 import { EvidenceFile } from '../../orderer/evidence/evidence-file.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
-import { VirtualDisk } from '../simulation/virtual-disk.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
+import { VirtualDisk } from '../support/virtual-disk.ts';
 
 const statement = { signed: new Uint8Array(40), signature: new Uint8Array(64) };
 const evidenceAbout = (consenter: number) =>

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { CommandResult } from '../deployment/tools.ts';
+import type { CommandResult } from '../support/programs.ts';
 import { root } from '../support/sources.ts';
 
 export const examples = join(root, 'docs/examples');

@@ -14,8 +14,8 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { checkProposedUpdate } from '../../ledger/updates/proposed-update.ts';
 import { configUpdate } from '../../ledger/updates/update.ts';
-import { until } from '../deployment/tools.ts';
 import { approvalsOf, termsOf } from '../support/consortium-parties.ts';
+import { until } from '../support/programs.ts';
 import { type Case, settingsOf } from './settings.ts';
 
 export type Keys = {

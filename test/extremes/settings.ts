@@ -1,6 +1,6 @@
 /** Channel settings at the ends of their ranges, alone, in pairs, and in random combinations. */
 import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 
 const mebibyte = 2 ** 20;
 

@@ -17,11 +17,11 @@ import {
   generateKey,
   type Issued,
   issue,
-} from '../ledger/fabric/msp/certificate-writer.ts';
+} from '../support/fabric/certificate-writer.ts';
+import { memoryConfig } from '../support/fabric/organisation.ts';
+import { createHttpClient } from '../support/http-client.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { createHttpClient } from './support/http.ts';
 import { MemoryChannel, MemoryRegistrar } from './support/memory-channels.ts';
-import { memoryConfig } from './support/organisation.ts';
 
 const [serverAuth, clientAuth] = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
 const root = issue({ isCa: true, commonName: 'root' });

@@ -20,8 +20,13 @@ import { parseOrganisations } from '../../cli/fabric/options.ts';
 import { portsOf } from '../../cli/fabric/orderers.ts';
 import { ParticipationClient, readAdminTls } from '../../cli/fabric/participation.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { counterSeries, findMissing, isForGateways, readAlerts } from '../deployment/queries.ts';
-import { until } from '../deployment/tools.ts';
+import {
+  counterSeries,
+  findMissing,
+  isForGateways,
+  readAlerts,
+} from '../networks/monitoring-queries.ts';
+import { until } from '../support/programs.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

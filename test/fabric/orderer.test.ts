@@ -17,14 +17,14 @@ import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
+import { TestOrganisation } from '../support/fabric/organisation.ts';
+import { createHttpClient } from '../support/http-client.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { encodeForm } from './participation/form.ts';
 import { connect, Responses, signedEnvelope } from './support/grpc-fixture.ts';
-import { createHttpClient } from './support/http.ts';
 import { MemoryRegistrar } from './support/memory-channels.ts';
 import { writeMspFolder } from './support/msp-folder.ts';
-import { TestOrganisation } from './support/organisation.ts';
 
 const genesis = readFileSync(join(root, 'test/vectors/fabric/bft-nano/mychannel.block'));
 const organisation = new TestOrganisation('OrdererMSP', true);

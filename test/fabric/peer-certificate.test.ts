@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import t from 'tap';
 import { TlsTrust } from '../../fabric/tls/peer-certificate.ts';
-import { extensions, type Issued, issue } from '../ledger/fabric/msp/certificate-writer.ts';
+import { extensions, type Issued, issue } from '../support/fabric/certificate-writer.ts';
 
 const root = issue({ isCa: true, commonName: 'root' });
 const intermediate = issue({ isCa: true, commonName: 'intermediate', issuer: root });

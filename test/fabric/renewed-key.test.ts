@@ -14,7 +14,7 @@ import { ParticipationClient, readAdminTls } from '../../cli/fabric/participatio
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { keptKeysFile, readKeptKeys } from '../../fabric/channels/kept-keys.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';

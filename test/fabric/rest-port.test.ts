@@ -25,10 +25,10 @@ import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
 import { createConfigBlock } from '../../ledger/fabric/config-block.ts';
 import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import { SharedPorts } from '../../orderer/transport/shared-port.ts';
-import { until } from '../deployment/tools.ts';
+import { TestAuthority } from '../support/fabric/certificates.ts';
+import { createHttpClient } from '../support/http-client.ts';
+import { until } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { TestAuthority } from './support/certificates.ts';
-import { createHttpClient } from './support/http.ts';
 
 const network = await createFabricNetwork(join(await makeTempFolder(t), 'network'), {
   channel: 'mychannel',

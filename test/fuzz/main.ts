@@ -5,8 +5,8 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { SeededRandom } from '../simulation/seeded-random.ts';
-import { mutate } from './inputs.ts';
+import { mutate } from '../support/fuzz-inputs.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { measureSteps } from './steps.ts';
 import type { Target } from './target.ts';
 

@@ -1,5 +1,5 @@
 /** What a file in `targets/` exports as `target`. The name of the file is the name of the target. */
-import type { SeededRandom } from '../simulation/seeded-random.ts';
+import type { SeededRandom } from '../support/seeded-random.ts';
 
 export type Target = {
   /**

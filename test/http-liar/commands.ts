@@ -6,7 +6,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { commandGroups } from '../../cli/commands/command-groups.ts';
 import { runCommand } from '../../cli/main.ts';
-import type { CommandResult } from '../deployment/tools.ts';
+import type { CommandResult } from '../support/programs.ts';
 
 type Order = { readonly args: readonly string[]; readonly environment: NodeJS.ProcessEnv };
 

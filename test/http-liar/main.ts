@@ -12,7 +12,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import type { Lie } from './liar.ts';
 import { enumerateLies } from './lies.ts';
 import { LiarNetwork, victimId, witnessIds } from './network.ts';

@@ -22,7 +22,7 @@ import { Supervisor } from '../../cli/supervisor/supervisor.ts';
 import { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import type { CommandResult } from '../deployment/tools.ts';
+import type { CommandResult } from '../support/programs.ts';
 import { Commands } from './commands.ts';
 import { Liar } from './liar.ts';
 

@@ -4,8 +4,8 @@
  */
 import t from 'tap';
 import { createJournal, openJournal } from '../../orderer/journal/disk-journal.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
-import { VirtualDisk } from '../simulation/virtual-disk.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
+import { VirtualDisk } from '../support/virtual-disk.ts';
 
 /** Small segments, so that a few records need several. */
 const location = { orderer: 2, genesis: new Uint8Array(32).fill(7), segmentBytes: 16_384 };

@@ -10,11 +10,11 @@ import type { Journal, JournalState } from '../../orderer/journal/journal.ts';
 import type { JournalOptions } from '../../orderer/journal/journal-options.ts';
 import { fillerByte } from '../../orderer/journal/segment-files.ts';
 import { type JournalUnderTest, journalSuite } from '../conformance/journal.ts';
-import { until } from '../deployment/tools.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
-import { VirtualDisk } from '../simulation/virtual-disk.ts';
 import { copyLiveFolder } from '../support/live-copy.ts';
+import { until } from '../support/programs.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { VirtualDisk } from '../support/virtual-disk.ts';
 
 const genesis = new Uint8Array(32).fill(7);
 const untilDurable = (journal: Journal): Promise<void> =>

@@ -2,7 +2,7 @@ import t from 'tap';
 import { Arena, chunkBytes } from '../../orderer/journal/arena.ts';
 import { Group, type Stamp } from '../../orderer/journal/group.ts';
 import { scanSegment } from '../../orderer/journal/scan.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 
 const random = new SeededRandom(1n, 'groups');
 const arena = new Arena({ allocateAligned: (bytes) => new Uint8Array(bytes) });

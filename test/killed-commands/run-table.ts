@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { repeatUntilUnkilled } from '../support/interruptions.ts';
+import { repeatUntilUnkilled } from '../networks/interruptions.ts';
 import { describeFiles, findLitter, listNames } from './files.ts';
 import { createSite, type Row, type Site, type Table } from './site.ts';
 

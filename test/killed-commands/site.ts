@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import type { Test } from 'tap';
 import { portsOf } from '../../cli/fabric/orderers.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import type { CommandResult } from '../deployment/tools.ts';
-import { commandLine, verbatim } from '../support/command-line.ts';
+import { commandLine, verbatim } from '../networks/command-line.ts';
+import type { CommandResult } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 export type Row = {

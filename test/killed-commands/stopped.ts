@@ -7,7 +7,7 @@ import { readClients } from '../../cli/network/clients.ts';
 import { clientsFile } from '../../cli/network/home.ts';
 import { readCounter } from '../../counter/process/folder.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { unpackReleased } from '../support/released-network.ts';
+import { unpackReleased } from '../networks/released-network.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 import type { Row, Site, Table } from './site.ts';
 

@@ -5,7 +5,7 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../ledger/crypto/portable.ts';
 import { concat } from '../../ledger/protobuf.ts';
 import { Auditor } from '../support/auditor.ts';
-import { fabricChain, fabricConfigBlocks, fabricGenesis, flipped } from './vectors.ts';
+import { fabricChain, fabricConfigBlocks, fabricGenesis, flipped } from '../support/vectors.ts';
 
 /** An auditor that has accepted these blocks. */
 function auditorAfter(blocks: readonly Uint8Array[], crypto = nodeCrypto): Auditor {

@@ -27,7 +27,7 @@ import {
   flipped,
   fromHex,
   jsonVector,
-} from './vectors.ts';
+} from '../support/vectors.ts';
 
 const { sha256 } = nodeCrypto;
 

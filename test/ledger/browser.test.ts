@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import t from 'tap';
-import { root } from './vectors.ts';
+import { root } from '../support/vectors.ts';
 
 /** All modules that the entries import, by path or package name. */
 function loaded(entries: readonly string[]): Set<string> {

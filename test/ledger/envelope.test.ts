@@ -21,7 +21,7 @@ import {
   validationCodes,
 } from '../../ledger/envelope-rule.ts';
 import { bytesField, concat, messageField, toUtf8, uintField } from '../../ledger/protobuf.ts';
-import { fabricChain, fromHex } from './vectors.ts';
+import { fabricChain, fromHex } from '../support/vectors.ts';
 
 const { sha256 } = nodeCrypto;
 const creator = serializedIdentity('Org', 'pem');

@@ -21,7 +21,7 @@ import {
   uintField,
   varint,
 } from '../../ledger/protobuf.ts';
-import { fabricChain, flipped, fromHex } from './vectors.ts';
+import { fabricChain, flipped, fromHex } from '../support/vectors.ts';
 
 t.test('varint: has one encoding for each number, and decodes no other', async (t) => {
   const numbers = {

@@ -23,7 +23,7 @@ import { toUtf8 } from '../../ledger/protobuf.ts';
 import { makeReceipt, type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { Auditor } from '../support/auditor.ts';
 import { root } from '../support/sources.ts';
-import { fabricChain, fabricConfigBlocks, fabricGenesis, flipped } from './vectors.ts';
+import { fabricChain, fabricConfigBlocks, fabricGenesis, flipped } from '../support/vectors.ts';
 
 /**
  * A chain made by Verbatim: block 0, and block 1 with three envelopes, signed by three of four

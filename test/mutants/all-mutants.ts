@@ -1,6 +1,6 @@
 /** All mutants, and the sample of them that CI runs. */
 
-import type { SeededRandom } from '../simulation/seeded-random.ts';
+import type { SeededRandom } from '../support/seeded-random.ts';
 import { anchorBugs } from './anchors.ts';
 import { brokenPromises } from './broken-promises.ts';
 import { consortiumRestartBugs } from './consortium-restart.ts';

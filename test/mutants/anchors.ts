@@ -8,7 +8,7 @@ export const anchorBugs: readonly Mutant[] = [
     file: 'ledger/verify/anchor',
     was: 'own && own.history !== next.history',
     becomes: 'false',
-    tests: ['client/anchors'],
+    tests: ['cli/anchors'],
   },
   {
     id: 'M1031',
@@ -16,7 +16,7 @@ export const anchorBugs: readonly Mutant[] = [
     file: 'ledger/verify/anchor',
     was: 'height > last.block + 1 && config.sequence > last.sequence',
     becomes: 'height > last.block + 1',
-    tests: ['client/anchors'],
+    tests: ['cli/anchors'],
   },
   {
     id: 'M1032',
@@ -24,7 +24,7 @@ export const anchorBugs: readonly Mutant[] = [
     file: 'ledger/verify/anchor',
     was: 'hasFormerKey(config, last) ||',
     becomes: '',
-    tests: ['client/anchors'],
+    tests: ['cli/anchors'],
   },
   {
     id: 'M1033',
@@ -32,7 +32,7 @@ export const anchorBugs: readonly Mutant[] = [
     file: 'ledger/verify/anchor',
     was: 'row < lastRestartRow',
     becomes: 'false',
-    tests: ['client/anchors'],
+    tests: ['cli/anchors'],
   },
   {
     id: 'M1034',
@@ -40,7 +40,7 @@ export const anchorBugs: readonly Mutant[] = [
     file: 'ledger/verify/audit',
     was: 'isConfig && restarts',
     becomes: 'isRestart && restarts',
-    tests: ['client/anchors'],
+    tests: ['cli/anchors'],
   },
   {
     id: 'M1035',
@@ -48,7 +48,7 @@ export const anchorBugs: readonly Mutant[] = [
     file: 'client/light/configs',
     was: 'config.block >= this.root.block',
     becomes: 'true',
-    tests: ['client/anchors'],
+    tests: ['cli/anchors'],
   },
   {
     id: 'M1036',
@@ -56,7 +56,7 @@ export const anchorBugs: readonly Mutant[] = [
     file: 'client/light/light-client',
     was: 'countOrderers(witnesses, config) < countMin',
     becomes: 'false',
-    tests: ['client/anchors'],
+    tests: ['cli/anchors'],
   },
   {
     id: 'M1037',
@@ -64,7 +64,7 @@ export const anchorBugs: readonly Mutant[] = [
     file: 'client/light/hash-links',
     was: 'hashes.get(last) !== this.#marks.get(last)',
     becomes: 'false',
-    tests: ['client/anchors'],
+    tests: ['cli/anchors'],
   },
   {
     id: 'M1038',

@@ -8,7 +8,7 @@ export const consortiumRestartBugs: readonly Mutant[] = [
     file: 'orderer/api-adapter/restart-steps',
     was: 'ownKey?.verify(approved, each)',
     becomes: 'true',
-    tests: ['simulation/consortium/restart'],
+    tests: ['cli/consortium/simulated-restart'],
   },
   {
     id: 'M1061',
@@ -16,7 +16,7 @@ export const consortiumRestartBugs: readonly Mutant[] = [
     file: 'orderer/restart/operator/own-orderer',
     was: 'state.hasStopped === true',
     becomes: 'true',
-    tests: ['simulation/consortium/restart'],
+    tests: ['cli/consortium/simulated-restart'],
   },
   {
     id: 'M1062',
@@ -24,7 +24,7 @@ export const consortiumRestartBugs: readonly Mutant[] = [
     file: 'orderer/restart/operator/own-orderer',
     was: 'rival === undefined',
     becomes: 'true',
-    tests: ['simulation/consortium/restart'],
+    tests: ['cli/consortium/simulated-restart'],
   },
   {
     id: 'M1063',
@@ -32,7 +32,7 @@ export const consortiumRestartBugs: readonly Mutant[] = [
     file: 'orderer/restart/operator/own-orderer',
     was: 'refusals.length === 0',
     becomes: 'true',
-    tests: ['simulation/consortium/restart'],
+    tests: ['cli/consortium/simulated-restart'],
   },
   {
     id: 'M1064',
@@ -40,7 +40,7 @@ export const consortiumRestartBugs: readonly Mutant[] = [
     file: 'cli/consortium/restart-terms',
     was: 'key.verify(approvalBytes(terms), signature)',
     becomes: 'true',
-    tests: ['simulation/consortium/restart'],
+    tests: ['cli/consortium/simulated-restart'],
   },
   {
     id: 'M1065',
@@ -48,7 +48,7 @@ export const consortiumRestartBugs: readonly Mutant[] = [
     file: 'cli/consortium/restart-terms',
     was: 'challenges.includes(processOf(state))',
     becomes: 'true',
-    tests: ['simulation/consortium/restart'],
+    tests: ['cli/consortium/simulated-restart'],
   },
   {
     id: 'M1066',
@@ -56,7 +56,7 @@ export const consortiumRestartBugs: readonly Mutant[] = [
     file: 'cli/consortium/restart-parts',
     was: 'key?.verify(statedBytes(terms, channel, statement), signature)',
     becomes: 'key',
-    tests: ['simulation/consortium/restart'],
+    tests: ['cli/consortium/simulated-restart'],
   },
   {
     id: 'M1067',
@@ -64,7 +64,7 @@ export const consortiumRestartBugs: readonly Mutant[] = [
     file: 'cli/consortium/restart-member',
     was: '!findSilent(terms, stated).some(isNeeded)',
     becomes: 'true',
-    tests: ['simulation/consortium/restart'],
+    tests: ['cli/consortium/simulated-restart'],
   },
   {
     id: 'M1068',
@@ -72,7 +72,7 @@ export const consortiumRestartBugs: readonly Mutant[] = [
     file: 'cli/consortium/restart-member',
     was: 'findSilent(terms, stated).includes(stated.own.orderer)',
     becomes: 'false',
-    tests: ['simulation/consortium/restart'],
+    tests: ['cli/consortium/simulated-restart'],
   },
   {
     id: 'M1069',
@@ -80,6 +80,6 @@ export const consortiumRestartBugs: readonly Mutant[] = [
     file: 'cli/consortium/restart-member',
     was: 'equalBytes(earlier, stated.block)',
     becomes: 'true',
-    tests: ['simulation/consortium/restart'],
+    tests: ['cli/consortium/simulated-restart'],
   },
 ];

@@ -1,7 +1,7 @@
 /** Each mutant loses a removed channel, lets its orderer vote twice, or puts a key into a backup. */
 import type { Mutant } from './mutant.ts';
 
-const tests = ['orderer/participation'];
+const tests = ['cli/orderer/participation'];
 const [participation, listed] = [
   'orderer/host/rest/participation',
   'orderer/host/rest/listed-channels',

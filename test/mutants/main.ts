@@ -5,7 +5,7 @@
 
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { allMutants, drawSample } from './all-mutants.ts';
 import { type Check, checksFor } from './checks.ts';
 import { omittedMutants } from './known-bugs.ts';

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { root } from '../support/sources.ts';
 import { allMutants, areaOf, drawSample } from './all-mutants.ts';
 import { checksFor } from './checks.ts';

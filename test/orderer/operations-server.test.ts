@@ -7,7 +7,7 @@ import {
   metricsRoute,
 } from '../../orderer/host/operations/operations-server.ts';
 import type { LogEntry } from '../../orderer/observability/log.ts';
-import { listen } from '../fabric/support/http.ts';
+import { listen } from '../support/http-client.ts';
 
 t.test('operations server: serves the routes of its table, and no others', async (t) => {
   const metrics = new MetricRegistry();

@@ -8,8 +8,8 @@ import { localMetrics } from '../../orderer/host/operations/host-metrics.ts';
 import { openOrdererFiles } from '../../orderer/host/rest/orderer.ts';
 import type { LogEntry } from '../../orderer/observability/log.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
-import { extension, extensions } from '../ledger/fabric/msp/certificate-writer.ts';
 import { intermediate, pemOf, root, server, serverKey } from '../runtime/certificate-chains.ts';
+import { extension, extensions } from '../support/fabric/certificate-writer.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const chain = pemOf(server(), intermediate);

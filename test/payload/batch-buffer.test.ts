@@ -3,7 +3,7 @@ import t from 'tap';
 import { envelopesOffset } from '../../orderer/payload/batch.ts';
 import { BatchBuffer } from '../../orderer/payload/batch-buffer.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 
 /** Adds the envelopes one by one. Returns the number of buffers that the batch had. */
 function fill(memory: BatchBuffer, envelopes: readonly Uint8Array[]): number {

@@ -16,7 +16,7 @@ import { signalProcess } from '../../cli/machine/processes.ts';
 import { findNetwork, genesisFile, type Network, openNetwork } from '../../cli/network/home.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { Random } from '../consensus/core-simulation/random.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import { checkReported, type ReportedTransaction } from './reported-transactions.ts';
 import { type Site, scenarios } from './scenarios.ts';
 import { restoreSnapshots } from './snapshots.ts';

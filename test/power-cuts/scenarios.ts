@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { makeDurable } from '../../base/io/durable-folder.ts';
 import { counterHome, networkFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
 import type { FaultModel } from '../../ledger/fault-model.ts';
-import { unpackReleased } from '../support/released-network.ts';
+import { unpackReleased } from '../networks/released-network.ts';
 import { type ReportedTransaction, TransactionLoad, type Wait } from './reported-transactions.ts';
 
 /** The network on the disk. */

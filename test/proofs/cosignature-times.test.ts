@@ -8,7 +8,7 @@ import {
   verifyCheckpoint,
 } from '../../proofs/checkpoint.ts';
 import { decodeMessage, encodeMessage, type Message } from '../../proofs/log/messages.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { LogGroup, type Member, whenAvailable } from './log-group.ts';
 import { entriesOf, rootOf } from './model-log.ts';

@@ -6,8 +6,8 @@ import { empty } from '../../ledger/protobuf.ts';
 import { verifyCheckpoint } from '../../proofs/checkpoint.ts';
 import { formatProof, verifyProof } from '../../proofs/proof.ts';
 import { formatKey, noteKey } from '../../proofs/signed-note.ts';
-import { SeededRandom } from '../simulation/seeded-random.ts';
 import { fold, lineKeepingChanges, mailChanges } from '../support/mailed-texts.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { LogGroup, whenAvailable } from './log-group.ts';
 

@@ -1,6 +1,6 @@
 /** Fake orderers that serve a chain together with its real transparency log. */
 import type { Test } from 'tap';
-import { serveChain } from '../dashboard/served-chain.ts';
+import { serveChain } from '../support/served-chain.ts';
 import type { SignedChain } from '../support/signed-chain.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { LogGroup } from './log-group.ts';

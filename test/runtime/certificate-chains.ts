@@ -4,7 +4,7 @@ import {
   extensions,
   type Issued,
   issue,
-} from '../ledger/fabric/msp/certificate-writer.ts';
+} from '../support/fabric/certificate-writer.ts';
 
 export const serverAuth = '1.3.6.1.5.5.7.3.1';
 export const clientAuth = '1.3.6.1.5.5.7.3.2';

@@ -13,7 +13,7 @@ import {
   generateKey,
   type Issued,
   issue,
-} from '../ledger/fabric/msp/certificate-writer.ts';
+} from '../support/fabric/certificate-writer.ts';
 import { clientAuth, intermediate, pemOf, root, server, serverKey } from './certificate-chains.ts';
 
 async function isAccepted(cert: string): Promise<boolean> {

@@ -4,10 +4,10 @@
  */
 import { consentersMax } from '../../ledger/config/membership.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
+import type { SeededRandom } from '../support/seeded-random.ts';
 import { faultModelsOf, isPlacement, type Placement, profileFor } from './byzantine/placement.ts';
 import { drawAttacks, type ProfileOverrides } from './run-profile.ts';
 import { drawConsortiumProfile, drawFloodedProfile, drawSearchProfile } from './search-profile.ts';
-import type { SeededRandom } from './seeded-random.ts';
 
 type FaultProfile = {
   readonly description: string;

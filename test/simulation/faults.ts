@@ -3,6 +3,8 @@
  * that a run can be repeated without some of them.
  */
 import { faultModelOf } from '../../ledger/fault-model.ts';
+import type { SeededRandom } from '../support/seeded-random.ts';
+import type { DiskFault } from '../support/virtual-disk.ts';
 import { dayMs } from './epoch-checker.ts';
 import {
   changeKey,
@@ -12,11 +14,9 @@ import {
   switchFaultModel,
   switchHardened,
 } from './reconfigure.ts';
-import type { SeededRandom } from './seeded-random.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import { crashMoments } from './simulated-counter.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
-import type { DiskFault } from './virtual-disk.ts';
 
 /** Injects each kind of fault. Returns false if the fault could not be injected. */
 const faultInjectors = {

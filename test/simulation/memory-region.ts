@@ -4,7 +4,7 @@
  * between registers; a Byzantine writer may restore an older content. Rings are read in order.
  */
 import type { PayloadRecord } from '../../orderer/transport/transport.ts';
-import type { SeededRandom } from './seeded-random.ts';
+import type { SeededRandom } from '../support/seeded-random.ts';
 
 /** A record in a ring. */
 export type RingRecord =

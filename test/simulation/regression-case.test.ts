@@ -1,6 +1,7 @@
 /** Simulation cases: saving, shrinking, and execution in worker processes. */
 import { join } from 'node:path';
 import t from 'tap';
+import { SeededRandom } from '../support/seeded-random.ts';
 import {
   createCase,
   failureKindOf,
@@ -12,7 +13,6 @@ import {
   writeCase,
 } from './regression-case.ts';
 import { drawProfile } from './run-profile.ts';
-import { SeededRandom } from './seeded-random.ts';
 import { shrink } from './shrink.ts';
 import type { RunResult } from './simulate.ts';
 import { WorkerPool } from './worker-pool.ts';

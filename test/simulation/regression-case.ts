@@ -6,11 +6,11 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { root } from '../support/sources.ts';
 import { faultProfileOf, type RunKind } from './fault-profiles.ts';
 import { type InjectedBugName, injectedBugs } from './injected-bugs.ts';
 import type { ProfileOverrides } from './run-profile.ts';
-import { SeededRandom } from './seeded-random.ts';
 import { type RunResult, simulate } from './simulate.ts';
 import { otherChainPrefix } from './simulated-cluster.ts';
 

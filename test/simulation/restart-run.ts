@@ -5,13 +5,13 @@
  */
 import { Failure } from '../../base/failure.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { SimulatedClients } from './clients.ts';
 import { scheduleFaults } from './faults.ts';
 import { SimulatedAdministrator, transactionsIn } from './operator-restart.ts';
 import { verifyReceipts } from './receipts.ts';
 import { restartLies } from './restart-lies.ts';
 import type { ProfileOverrides } from './run-profile.ts';
-import { SeededRandom } from './seeded-random.ts';
 import { recover, startWorkload } from './simulate.ts';
 import { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';

@@ -6,11 +6,11 @@
 
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
+import type { SeededRandom } from '../support/seeded-random.ts';
 import type { Flood, Mutation } from './adversary/mutation.ts';
 import type { OrderPlan } from './adversary/order-plan.ts';
 import { drawnAttacksOf } from './fault-models.ts';
 import { drawIncidents, type FaultKind, type FaultRates, type Incident } from './faults.ts';
-import type { SeededRandom } from './seeded-random.ts';
 import type { KeyDeviceProfile } from './simulated-key.ts';
 
 export type ListSize = { readonly count: number; readonly dataBytes?: number };

@@ -10,6 +10,7 @@
  * Disturbed and flooded runs combine pruning, keys in slow devices and a transparency log at random.
  */
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
+import type { SeededRandom } from '../support/seeded-random.ts';
 import { unscripted } from './adversary/adversary.ts';
 import { counterCalls } from './adversary/counter-calls.ts';
 import { drawFloods, drawMutations, type MutationScope } from './adversary/mutation.ts';
@@ -22,7 +23,6 @@ import { drawIncidents, type FaultRates, type Incident } from './faults.ts';
 import { floodStartMs } from './flooded-run.ts';
 import { servedKinds } from './public-chain.ts';
 import type { ProfileOverrides } from './run-profile.ts';
-import type { SeededRandom } from './seeded-random.ts';
 import { timedProfile } from './timed-run.ts';
 
 /** Clients begin at 200 ms. */

@@ -3,11 +3,11 @@
  * Large parts come first, such as half of the incidents; single incidents and delays come last.
  */
 import { faultModelOf } from '../../ledger/fault-model.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import type { Mutation } from './adversary/mutation.ts';
 import type { OrderPlan } from './adversary/order-plan.ts';
 import { failureKindOf, type SimulationCase } from './regression-case.ts';
 import { drawProfile, type RunProfile } from './run-profile.ts';
-import { SeededRandom } from './seeded-random.ts';
 import type { RunResult } from './simulate.ts';
 
 type RunCase = (simulationCase: SimulationCase) => Promise<RunResult>;

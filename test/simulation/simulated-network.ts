@@ -3,7 +3,7 @@
  * `memory-region.ts` holds the written data, `simulated-transport.ts` writes and reads it.
  */
 import type { PeerId } from '../../orderer/transport/transport.ts';
-import type { SeededRandom } from './seeded-random.ts';
+import type { SeededRandom } from '../support/seeded-random.ts';
 import { SimulatedTransport } from './simulated-transport.ts';
 import type { WorkCounts } from './work-counts.ts';
 

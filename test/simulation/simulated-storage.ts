@@ -18,10 +18,10 @@ import {
   nextIncarnation,
 } from '../../orderer/recovery/incarnation.ts';
 import { JournalReplay } from '../../orderer/recovery/journal-replay.ts';
+import { type DiskFault, VirtualDisk } from '../support/virtual-disk.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
 import { openSimulatedChain, SimulatedTable } from './simulated-table.ts';
-import { type DiskFault, VirtualDisk } from './virtual-disk.ts';
 
 /** Small, so that a journal of some seconds has several segments. A large batch gets a larger one. */
 const segmentSizes = {

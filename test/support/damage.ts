@@ -1,5 +1,5 @@
 /** Damages byte strings in a reproducible way, for tests of parsers. */
-import type { SeededRandom } from '../simulation/seeded-random.ts';
+import type { SeededRandom } from './seeded-random.ts';
 
 /** A copy with one to three bytes changed, inserted or removed at random places. */
 export function damage(random: SeededRandom, original: Uint8Array): Uint8Array {

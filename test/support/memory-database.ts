@@ -1,6 +1,6 @@
 /** Replaces LevelDB in tests on a simulated disk. A power failure undoes any of the unsynced writes. */
 import type { Change, OpenDatabase } from '../../ledger/store/key-value-database.ts';
-import type { SeededRandom } from '../simulation/seeded-random.ts';
+import type { SeededRandom } from './seeded-random.ts';
 
 export class MemoryDatabase {
   #values = new Map<string, string>();

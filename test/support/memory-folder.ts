@@ -1,6 +1,6 @@
 /** A folder in memory, on the disk of the simulator without its delays. */
-import { SeededRandom } from '../simulation/seeded-random.ts';
-import { VirtualDisk } from '../simulation/virtual-disk.ts';
+import { SeededRandom } from './seeded-random.ts';
+import { VirtualDisk } from './virtual-disk.ts';
 
 export const memoryDisk = (seed = 1n): VirtualDisk =>
   new VirtualDisk({

@@ -1,5 +1,5 @@
 /** Certificates for tests of TLS. They are valid for loopback only. */
-import { TestAuthority as Issuer } from '../fabric/support/certificates.ts';
+import { TestAuthority as Issuer } from './fabric/certificates.ts';
 
 export type TestKeyPair = { readonly certificate: string; readonly key: string };
 

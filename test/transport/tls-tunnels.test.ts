@@ -12,8 +12,8 @@ import type { RdmaPeer } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import { clusterOfTunnel, isTls, TlsTunnels } from '../../orderer/transport/tls-tunnels.ts';
-import { until } from '../deployment/tools.ts';
-import { TestAuthority } from '../fabric/support/certificates.ts';
+import { TestAuthority } from '../support/fabric/certificates.ts';
+import { until } from '../support/programs.ts';
 
 const cluster = new Uint8Array(32).fill(7);
 const { certificate, privateKeyPem: privateKey } = new TestAuthority('ca').issue({ name: 'o' });

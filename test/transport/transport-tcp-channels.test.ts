@@ -15,7 +15,7 @@ import {
   expectExchange,
 } from '../conformance/channels.ts';
 import { linkSizesSuite } from '../conformance/link-sizes.ts';
-import { until } from '../deployment/tools.ts';
+import { until } from '../support/programs.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
 import { loopbackAddress } from '../support/test-addresses.ts';
 

@@ -8,7 +8,6 @@ import {
 } from '../../ledger/envelope.ts';
 import { type ConfigGroup, encodeConfig } from '../../ledger/fabric/config-tree.ts';
 import { SignatureCheck } from '../../orderer/verification/signature-check.ts';
-import type { TestIdentity } from '../fabric/support/organisation.ts';
 import {
   changed,
   channelName as channel,
@@ -22,7 +21,8 @@ import {
   signaturePolicy,
   testChannelGroup,
 } from '../ledger/fabric/test-channel.ts';
-import { flipped } from '../ledger/vectors.ts';
+import type { TestIdentity } from '../support/fabric/organisation.ts';
+import { flipped } from '../support/vectors.ts';
 
 const group = testChannelGroup();
 const stranger = member('Org3MSP');

@@ -5,7 +5,7 @@
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { SeededRandom } from '../simulation/seeded-random.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
 import { root } from '../support/sources.ts';
 import { createTransportGroup } from '../support/transport-group.ts';
 import { TransportSequence } from '../support/transport-sequence.ts';

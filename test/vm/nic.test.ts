@@ -15,7 +15,7 @@ import {
   type ViolationScene,
 } from '../conformance/access-violations.ts';
 import { createRecordingDevice } from '../conformance/provider.ts';
-import { verbatim } from '../support/command-line.ts';
+import { verbatim } from '../networks/command-line.ts';
 import {
   type ConnectionEnd,
   connectDevices,

@@ -18,7 +18,7 @@ import { agreedPartOf } from '../../../ledger/consortium/agreed-part.ts';
 import type { ChannelTerms } from '../../../ledger/consortium/terms.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../../ledger/envelope.ts';
-import { verbatim } from '../../support/command-line.ts';
+import { verbatim } from '../../networks/command-line.ts';
 import { cardOf } from '../../support/consortium-parties.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { approved, ProposedChain, parties } from './proposed-chain.ts';

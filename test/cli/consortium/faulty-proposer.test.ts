@@ -23,7 +23,7 @@ import {
   introductionFile,
   readIntroduction,
 } from '../../../orderer/files/introduction.ts';
-import { verbatim } from '../../support/command-line.ts';
+import { verbatim } from '../../networks/command-line.ts';
 import { cardOf } from '../../support/consortium-parties.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { approved, ProposedChain, parties } from './proposed-chain.ts';

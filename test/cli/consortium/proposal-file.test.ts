@@ -11,7 +11,7 @@ import {
 } from '../../../cli/consortium/proposal-file.ts';
 import { requireApproved, reviewProposal } from '../../../cli/consortium/review.ts';
 import { formatCard } from '../../../cli/network/card-file.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { approved, ProposedChain, parties } from './proposed-chain.ts';
 

@@ -9,7 +9,7 @@ import { readProposal, writeProposal } from '../../../cli/consortium/proposal-fi
 import { openSigner } from '../../../cli/consortium/signer.ts';
 import { generateSigner } from '../../../ledger/crypto/node.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
-import { verbatim } from '../../support/command-line.ts';
+import { verbatim } from '../../networks/command-line.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { approved, ProposedChain } from './proposed-chain.ts';
 

@@ -19,7 +19,7 @@ import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { validateUpdate } from '../../../ledger/updates/update.ts';
 import { anchorId, readAnchor } from '../../../ledger/verify/anchor.ts';
 import { readIntroduction } from '../../../orderer/files/introduction.ts';
-import { verbatim } from '../../support/command-line.ts';
+import { verbatim } from '../../networks/command-line.ts';
 import { root } from '../../support/sources.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 

@@ -4,8 +4,8 @@ import type { CoreRecord, Link, Message } from '../../../orderer/consensus/two-p
 import { twoPhase } from '../../../orderer/consensus/two-phase/two-phase.ts';
 import { linkOf } from '../../../orderer/consensus/two-phase/wire/fields.ts';
 import type { CheckpointCertificate } from '../../../orderer/consensus/types.ts';
-import { anyCount } from '../../fuzz/inputs.ts';
-import type { SeededRandom } from '../../simulation/seeded-random.ts';
+import { anyCount } from '../../support/fuzz-inputs.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 import { contextOf } from '../core-simulation/simulated-counters.ts';
 
 export const context = contextOf({ n: 31, window: 256, referencesMax: 256 });

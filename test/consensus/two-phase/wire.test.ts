@@ -8,7 +8,7 @@ import { twoPhaseRecordKinds } from '../../../orderer/consensus/two-phase/wire/r
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { versionGates } from '../../../orderer/encoding/protocol-versions.ts';
 import { recordKinds } from '../../../orderer/encoding/record-kinds.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 import {
   anyLink,
   anyMessages,

@@ -1,7 +1,7 @@
 /** Random requests on a few paths, so that most of them meet the effects of earlier ones. */
 import { digestOf } from '../../../coordination/gateway/identities.ts';
 import { type AclEntry, opcodes, openAcl } from '../../../coordination/wire/protocol.ts';
-import type { SeededRandom } from '../../simulation/seeded-random.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 import { type Request, request, withParts } from './request.ts';
 
 /** `watches`: anyone may read all nodes. `acls`: all watches are lasting ones. */

@@ -1,7 +1,7 @@
 /** Plays one seed at a ZooKeeper and at a gateway, which have had the same requests before. */
 import { quotaRoot } from '../../../coordination/wire/paths.ts';
 import { codes, opcodes, openAcl } from '../../../coordination/wire/protocol.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 import { credentials, type Profile, RandomRequests } from './random-requests.ts';
 import { describeRequest, type Request, request } from './request.ts';
 import type { ServerSessions } from './server-sessions.ts';

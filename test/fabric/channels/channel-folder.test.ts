@@ -6,8 +6,8 @@ import {
   listChannelFolders,
   readGenesisBlock,
 } from '../../../fabric/channels/channel-folder.ts';
-import { fabricGenesis } from '../../ledger/vectors.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
+import { fabricGenesis } from '../../support/vectors.ts';
 
 t.test('channel folders: those of channels are listed', async (t) => {
   const folder = await makeTempFolder(t);

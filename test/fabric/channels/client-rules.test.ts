@@ -14,8 +14,8 @@ import {
   splitList,
 } from '../../../ledger/envelope.ts';
 import { type Refusal, submitChecked } from '../../../orderer/api-adapter/client-check.ts';
-import { fabricGenesis } from '../../ledger/vectors.ts';
-import { TestAuthority } from '../support/certificates.ts';
+import { TestAuthority } from '../../support/fabric/certificates.ts';
+import { fabricGenesis } from '../../support/vectors.ts';
 
 const config = channelConfig(nodeCrypto, fabricGenesis);
 const client = new TestAuthority('root').issue({ name: 'client' });

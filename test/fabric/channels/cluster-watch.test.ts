@@ -4,7 +4,7 @@ import t, { type Test } from 'tap';
 import { ClusterLog } from '../../../fabric/channels/cluster-log.ts';
 import { ClusterWatch } from '../../../fabric/channels/cluster-watch.ts';
 import type { LogEntry } from '../../../orderer/observability/log.ts';
-import { memoryConfig } from '../support/organisation.ts';
+import { memoryConfig } from '../../support/fabric/organisation.ts';
 
 function createWatch(t: Test, type: string, isDebug = false) {
   mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'Date'] });

@@ -21,8 +21,8 @@ import {
 import { raft, raftMetadata, withType } from '../../ledger/fabric/test-consensus.ts';
 import { computeUpdate, updateEnvelope } from '../../ledger/fabric/test-update.ts';
 import { genesisConfig, updateVectors } from '../../ledger/fabric/vectors.ts';
+import { type TestIdentity, TestOrganisation } from '../../support/fabric/organisation.ts';
 import { MemoryChannel } from '../support/memory-channels.ts';
-import { type TestIdentity, TestOrganisation } from '../support/organisation.ts';
 
 const { admin } = ordererOrg;
 const { client } = org1;

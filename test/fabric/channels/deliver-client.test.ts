@@ -4,7 +4,8 @@ import { ChannelCredentials } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
 import { DeliverClient } from '../../../fabric/channels/deliver-client.ts';
 import { bytesField, messageField } from '../../../ledger/protobuf.ts';
-import { type CertificateRequest, TestAuthority } from '../support/certificates.ts';
+import { type CertificateRequest, TestAuthority } from '../../support/fabric/certificates.ts';
+import { TestOrganisation } from '../../support/fabric/organisation.ts';
 import {
   type Fixture,
   ordererOrganisation,
@@ -12,7 +13,6 @@ import {
   signedEnvelope,
   startServer,
 } from '../support/grpc-fixture.ts';
-import { TestOrganisation } from '../support/organisation.ts';
 
 const identity = ordererOrganisation.identity('orderer2', { units: ['orderer'] });
 

@@ -2,7 +2,7 @@ import t from 'tap';
 import { checkWriter } from '../../../fabric/channels/envelope-filters.ts';
 import type { FabricConfig } from '../../../ledger/fabric/config.ts';
 import { empty } from '../../../ledger/protobuf.ts';
-import { memoryConfig } from '../support/organisation.ts';
+import { memoryConfig } from '../../support/fabric/organisation.ts';
 
 t.test('envelope filters: the status of a denial does not depend on its wording', async (t) => {
   const envelope = { payload: empty, signature: empty, isCanonical: true };

@@ -8,7 +8,7 @@ import {
 import { readSeekInfo } from '../../../fabric/channels/seek-info.ts';
 import { parseEnvelope } from '../../../ledger/envelope.ts';
 import { concat, empty, messageField, uintField } from '../../../ledger/protobuf.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 
 const random = new SeededRandom(23n, 'envelopes');
 const randomBytes = (): Uint8Array => random.bytes(random.below(60));

@@ -5,8 +5,8 @@ import { isReady } from '../../../fabric/operations/health.ts';
 import { fabricSettings } from '../../../ledger/config/settings.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { empty } from '../../../ledger/protobuf.ts';
-import { until } from '../../deployment/tools.ts';
 import { batchSize } from '../../ledger/fabric/test-channel.ts';
+import { until } from '../../support/programs.ts';
 import { createUpdate } from '../support/config-updates.ts';
 import { FabricOrderers } from '../support/registrars.ts';
 

@@ -15,9 +15,9 @@ import {
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { openStore } from '../../../ledger/store/disk-store.ts';
 import { genesisFile } from '../../../orderer/host/channels/channel-folders.ts';
-import { fabricChain, fabricGenesis } from '../../ledger/vectors.ts';
 import { raftChain } from '../../support/raft-chain.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
+import { fabricChain, fabricGenesis } from '../../support/vectors.ts';
 import { source } from '../support/chain-source.ts';
 
 async function joinAt8(

@@ -8,8 +8,8 @@ import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { textField } from '../../../ledger/protobuf.ts';
 import { channelMetrics } from '../../../orderer/host/operations/host-metrics.ts';
 import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';
-import { until } from '../../deployment/tools.ts';
 import { batchSize } from '../../ledger/fabric/test-channel.ts';
+import { until } from '../../support/programs.ts';
 import { createUpdate } from '../support/config-updates.ts';
 import { FabricOrderers } from '../support/registrars.ts';
 

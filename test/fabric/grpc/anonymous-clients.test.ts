@@ -4,6 +4,7 @@ import { connect as connectTcp } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ChannelCredentials } from '@grpc/grpc-js';
 import t from 'tap';
+import { TestOrganisation } from '../../support/fabric/organisation.ts';
 import {
   connect,
   member,
@@ -13,7 +14,6 @@ import {
   signedEnvelope,
   startServer,
 } from '../support/grpc-fixture.ts';
-import { TestOrganisation } from '../support/organisation.ts';
 import { greeting } from '../support/raw-http2.ts';
 import { serverTls } from '../support/server-tls.ts';
 

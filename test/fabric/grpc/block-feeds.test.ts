@@ -1,7 +1,7 @@
 import t from 'tap';
 import { BlockFeeds } from '../../../fabric/grpc/block-feeds.ts';
+import { memoryConfig, TestOrganisation } from '../../support/fabric/organisation.ts';
 import { MemoryChannel, MemoryRegistrar } from '../support/memory-channels.ts';
-import { memoryConfig, TestOrganisation } from '../support/organisation.ts';
 
 t.test('block feeds: share one bounded cache, and keep their blocks apart', async (t) => {
   const organisations = [new TestOrganisation('OrdererMSP', true)];

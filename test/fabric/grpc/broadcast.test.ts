@@ -6,6 +6,7 @@ import t, { type Test } from 'tap';
 import { parseBlock } from '../../../ledger/block.ts';
 import { headerTypes, parseEnvelope } from '../../../ledger/envelope.ts';
 import { bytesField, concat, messageField, toUtf8, uintField } from '../../../ledger/protobuf.ts';
+import { memoryConfig, TestOrganisation } from '../../support/fabric/organisation.ts';
 import {
   connect,
   envelopeOf,
@@ -18,7 +19,6 @@ import {
   signPayload,
   startServer,
 } from '../support/grpc-fixture.ts';
-import { memoryConfig, TestOrganisation } from '../support/organisation.ts';
 
 const denied =
   "implicit policy evaluation failed - 0 sub-policies were satisfied, but this policy requires 1 of the 'Writers' sub-policies to be satisfied: permission denied";

@@ -4,6 +4,7 @@ import t, { type Test } from 'tap';
 import { UnreadBlocks } from '../../../fabric/grpc/unread-blocks.ts';
 import { headerTypes } from '../../../ledger/envelope.ts';
 import { bytesField, concat } from '../../../ledger/protobuf.ts';
+import { memoryConfig, TestOrganisation } from '../../support/fabric/organisation.ts';
 import {
   connect,
   type Fixture,
@@ -14,7 +15,6 @@ import {
   signedEnvelope,
   startServer,
 } from '../support/grpc-fixture.ts';
-import { memoryConfig, TestOrganisation } from '../support/organisation.ts';
 
 type Position = number | 'newest' | 'oldest' | 'next' | 'none';
 

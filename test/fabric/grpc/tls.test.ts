@@ -7,8 +7,9 @@ import t, { type Test } from 'tap';
 import { RateLimiter } from '../../../fabric/grpc/rate-limiter.ts';
 import type { TlsFiles } from '../../../fabric/settings/tls-files.ts';
 import { headerTypes } from '../../../ledger/envelope.ts';
-import { until } from '../../deployment/tools.ts';
-import { TestAuthority, type TestCertificate } from '../support/certificates.ts';
+import { TestAuthority, type TestCertificate } from '../../support/fabric/certificates.ts';
+import { memoryConfig, TestOrganisation } from '../../support/fabric/organisation.ts';
+import { until } from '../../support/programs.ts';
 import {
   connect,
   type Ended,
@@ -20,7 +21,6 @@ import {
   signPayload,
   startServer,
 } from '../support/grpc-fixture.ts';
-import { memoryConfig, TestOrganisation } from '../support/organisation.ts';
 
 const hosts = ['localhost', '127.0.0.1'];
 const tlsAuthority = ordererOrganisation.tlsAuthority;

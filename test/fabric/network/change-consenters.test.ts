@@ -39,8 +39,8 @@ import { statedSwitch } from '../../../ledger/fabric/switch-policies.ts';
 import { proposeUpdate } from '../../../ledger/fabric/update.ts';
 import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
 import type { FaultModelName } from '../../../ledger/fault-model.ts';
-import { vector } from '../../ledger/vectors.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
+import { vector } from '../../support/vectors.ts';
 
 /** A network without orderers, and config changes by its administrator. */
 async function createChannel(

@@ -3,11 +3,11 @@ import { fabricMetrics } from '../../../fabric/operations/channel-metrics.ts';
 import { LogLevels } from '../../../fabric/operations/log-levels.ts';
 import { createFabricOperations, type RoutesOptions } from '../../../fabric/operations/routes.ts';
 import type { Host } from '../../../orderer/host/host.ts';
-import { TestAuthority } from '../support/certificates.ts';
+import { TestAuthority } from '../../support/fabric/certificates.ts';
+import { memoryConfig, TestOrganisation } from '../../support/fabric/organisation.ts';
+import { startServer } from '../../support/http-client.ts';
 import { createHost, credentialsOf } from '../support/host.ts';
-import { startServer } from '../support/http.ts';
 import { MemoryChannel, MemoryRegistrar } from '../support/memory-channels.ts';
-import { memoryConfig, TestOrganisation } from '../support/organisation.ts';
 import { serverTls } from '../support/server-tls.ts';
 
 async function operations(t: Test, changes: Partial<RoutesOptions> = {}, host?: Host) {

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { readForm } from '../../../fabric/participation/multipart.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 import { encodeForm } from './form.ts';
 
 const read = (type: string, body: Buffer | string) =>

@@ -11,7 +11,7 @@ import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import { portsOf } from '../../../cli/fabric/orderers.ts';
 import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import { createKeyFetch, createRandomIdentity } from '../../../client/key-connection.ts';
-import { until } from '../../deployment/tools.ts';
+import { until } from '../../support/programs.ts';
 import { root } from '../../support/sources.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 

@@ -9,9 +9,9 @@ import { createEnvelope } from '../../../client/create-envelope.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { verifyReceipt } from '../../../ledger/verify/receipt.ts';
+import { verbatim } from '../../networks/command-line.ts';
 import { Auditor } from '../../support/auditor.ts';
-import { verbatim } from '../../support/command-line.ts';
-import { TestAuthority } from '../support/certificates.ts';
+import { TestAuthority } from '../../support/fabric/certificates.ts';
 import { FabricOrderers } from '../support/registrars.ts';
 
 /** Starts four orderers with a REST server each. Returns their addresses. */

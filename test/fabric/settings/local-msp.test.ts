@@ -7,10 +7,10 @@ import { readMspFolder } from '../../../fabric/settings/msp-folder.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { SettingsError } from '../../../orderer/settings/settings-reader.ts';
+import { TestOrganisation } from '../../support/fabric/organisation.ts';
 import { root } from '../../support/sources.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { writeMspFolder } from '../support/msp-folder.ts';
-import { TestOrganisation } from '../support/organisation.ts';
 
 const organisation = new TestOrganisation('OrdererMSP', true);
 const orderer = organisation.identity('orderer.example.com', { units: ['orderer'] });

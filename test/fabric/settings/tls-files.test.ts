@@ -5,8 +5,8 @@ import { readOrdererSettings } from '../../../fabric/settings/orderer-settings.t
 import { readClientTls, readTlsFiles } from '../../../fabric/settings/tls-files.ts';
 import type { TlsSettings } from '../../../fabric/settings/tls-settings.ts';
 import { SettingsError } from '../../../orderer/settings/settings-reader.ts';
+import { TestAuthority } from '../../support/fabric/certificates.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
-import { TestAuthority } from '../support/certificates.ts';
 
 t.test('TLS files: wrong files are errors that name the key and the file', async (t) => {
   const folder = await makeTempFolder(t);

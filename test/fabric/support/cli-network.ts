@@ -22,7 +22,7 @@ import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { verifyBlockSignatures } from '../../../ledger/fabric/block-signatures.ts';
 import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
 import { createConfigBlock } from '../../../ledger/fabric/config-block.ts';
-import { verbatim } from '../../support/command-line.ts';
+import { verbatim } from '../../networks/command-line.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 
 export const organisation = 'organizations/peerOrganizations/org1.example.com';

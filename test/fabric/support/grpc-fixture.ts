@@ -12,8 +12,12 @@ import { encodePayload, type Headers, headerTypes } from '../../../ledger/envelo
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { listen } from '../../../orderer/host/listen.ts';
 import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';
+import {
+  memoryConfig,
+  type TestIdentity,
+  TestOrganisation,
+} from '../../support/fabric/organisation.ts';
 import { MemoryChannel, type MemoryChannelOptions, MemoryRegistrar } from './memory-channels.ts';
-import { memoryConfig, type TestIdentity, TestOrganisation } from './organisation.ts';
 
 export const ordererOrganisation = new TestOrganisation('OrdererMSP', true);
 export const peerOrganisation = new TestOrganisation('Org1MSP');

@@ -23,11 +23,11 @@ import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import { createEnvelope } from '../../../client/create-envelope.ts';
 import type { readinessOf } from '../../../fabric/operations/health.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
-import { toolEnvironment, until } from '../../deployment/tools.ts';
+import { createHttpClient } from '../../support/http-client.ts';
+import { toolEnvironment, until } from '../../support/programs.ts';
 import { root } from '../../support/sources.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { encodeForm } from '../participation/form.ts';
-import { createHttpClient } from './http.ts';
 
 /** The last one is no consenter. */
 const ids = [1, 2, 3, 4, 5];

@@ -2,8 +2,8 @@ import t from 'tap';
 import { parseBlock } from '../../../ledger/block.ts';
 import { encodeEnvelope, encodePayload, headerTypes } from '../../../ledger/envelope.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
+import { memoryConfig, TestOrganisation } from '../../support/fabric/organisation.ts';
 import { MemoryChannel, MemoryRegistrar } from './memory-channels.ts';
-import { memoryConfig, TestOrganisation } from './organisation.ts';
 
 const organisation = new TestOrganisation('Org1MSP');
 const client = organisation.identity('client');

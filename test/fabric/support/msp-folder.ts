@@ -1,7 +1,7 @@
 /** Writes the MSP folder of an identity, as `cryptogen` lays it out. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { TestIdentity, TestOrganisation } from './organisation.ts';
+import type { TestIdentity, TestOrganisation } from '../../support/fabric/organisation.ts';
 
 const roles = ['client', 'peer', 'admin', 'orderer'];
 

@@ -6,8 +6,8 @@ import { verifyBlockSignatures } from '../../../ledger/fabric/block-signatures.t
 import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
 import type { LogEntry } from '../../../orderer/observability/log.ts';
 import type { HostSettings } from '../../../orderer/settings/host-settings.ts';
-import { until } from '../../deployment/tools.ts';
 import { defaultHostSettings } from '../../support/host-settings.ts';
+import { until } from '../../support/programs.ts';
 import { FabricOrderers } from './registrars.ts';
 
 type Transport = Partial<HostSettings['transport']>;

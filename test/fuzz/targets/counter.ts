@@ -11,8 +11,8 @@ import {
   requestBytesMax,
 } from '../../../counter/messages.ts';
 import { channel, openCounters } from '../../counter/counters.ts';
-import type { SeededRandom } from '../../simulation/seeded-random.ts';
-import { anyCount, inPieces } from '../inputs.ts';
+import { anyCount, inPieces } from '../../support/fuzz-inputs.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { Target } from '../target.ts';
 
 function generate(random: SeededRandom): Uint8Array {

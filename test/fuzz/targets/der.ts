@@ -6,11 +6,11 @@ import { DerReader, encodeElement } from '../../../ledger/der.ts';
 import { MspManager, readMsp } from '../../../ledger/fabric/msp/msp.ts';
 import { parseRevocationList } from '../../../ledger/fabric/x509/revocation-list.ts';
 import { bytesField, concat, equalBytes, textField } from '../../../ledger/protobuf.ts';
-import { issue, toPem } from '../../ledger/fabric/msp/certificate-writer.ts';
-import { mspConfig, usualNodeOus } from '../../ledger/fabric/msp/msp-config.ts';
 import { richCertificates } from '../../ledger/fabric/msp/rich-certificates.ts';
-import type { SeededRandom } from '../../simulation/seeded-random.ts';
-import { mutate, repeated } from '../inputs.ts';
+import { issue, toPem } from '../../support/fabric/certificate-writer.ts';
+import { mspConfig, usualNodeOus } from '../../support/fabric/msp-config.ts';
+import { mutate, repeated } from '../../support/fuzz-inputs.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { Target } from '../target.ts';
 
 // Keys and signatures are new in each run, so that a seed repeats an input only in its shape.

@@ -5,8 +5,8 @@ import {
   HeaderDecoder,
   headerListBytesMax,
 } from '../../../fabric/grpc/http2/headers.ts';
-import type { SeededRandom } from '../../simulation/seeded-random.ts';
-import { anyCount, repeated } from '../inputs.ts';
+import { anyCount, repeated } from '../../support/fuzz-inputs.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { Target } from '../target.ts';
 
 /** A text with its length. In Huffman's code, five bytes of zeros are eight times the digit 0. */

@@ -15,8 +15,8 @@ import { locateChannel, withoutBaseUrl } from '../../../api/rest/channel-urls.ts
 import { blockStart, integerParameter, query } from '../../../api/rest/schemas/parameters.ts';
 import { createValidator } from '../../../api/rest/validation.ts';
 import { readForm } from '../../../fabric/participation/multipart.ts';
-import type { SeededRandom } from '../../simulation/seeded-random.ts';
-import { anyCount, inPieces, repeated } from '../inputs.ts';
+import { anyCount, inPieces, repeated } from '../../support/fuzz-inputs.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { Target } from '../target.ts';
 
 const words = [...' \t,;="\\/:.a1[é', 'chunked', 'q=', '; a="', '::', 'https://', '\r\n--b', '&a='];

@@ -16,8 +16,8 @@ import {
   request,
   requestHeaders,
 } from '../../fabric/support/raw-http2.ts';
-import type { SeededRandom } from '../../simulation/seeded-random.ts';
-import { anyCount, inPieces, inputBytesMax } from '../inputs.ts';
+import { anyCount, inPieces, inputBytesMax } from '../../support/fuzz-inputs.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { Target } from '../target.ts';
 
 const anonymousCallsMax = 50;

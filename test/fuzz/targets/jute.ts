@@ -13,8 +13,8 @@ import {
   writePartHeader,
 } from '../../../coordination/wire/protocol.ts';
 import { JuteReader, JuteWriter, readText } from '../../../ledger/coordination/jute.ts';
-import type { SeededRandom } from '../../simulation/seeded-random.ts';
-import { anyCount, inPieces, inputBytesMax, repeated } from '../inputs.ts';
+import { anyCount, inPieces, inputBytesMax, repeated } from '../../support/fuzz-inputs.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { Target } from '../target.ts';
 
 const frameBytesMax = inputBytesMax;

@@ -9,8 +9,8 @@ import { startOf } from '../../../proofs/log/tree-state.ts';
 import { formatProof, verifyProof } from '../../../proofs/proof.ts';
 import { formatTilePath, parseTilePath } from '../../../proofs/tiles.ts';
 import { LogGroup, whenAvailable } from '../../proofs/log-group.ts';
+import { repeated } from '../../support/fuzz-inputs.ts';
 import { SignedChain } from '../../support/signed-chain.ts';
-import { repeated } from '../inputs.ts';
 import type { Target } from '../target.ts';
 
 // Keys and signatures are new in each run, so that a seed repeats an input only in its shape.

@@ -21,8 +21,8 @@ import {
   messageField,
   uintField,
 } from '../../../ledger/protobuf.ts';
-import type { SeededRandom } from '../../simulation/seeded-random.ts';
-import { anyCount, inputBytesMax, repeated } from '../inputs.ts';
+import { anyCount, inputBytesMax, repeated } from '../../support/fuzz-inputs.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { Target } from '../target.ts';
 
 /** Fields with small numbers, which the readers know: nested, and some repeated thousands of times. */

@@ -12,8 +12,8 @@ import { opcodes, openAcl } from '../../../coordination/wire/protocol.ts';
 import { request } from '../../coordination/comparison/request.ts';
 import { jute } from '../../coordination/raw-client.ts';
 import * as files from '../../coordination/zookeeper-files.ts';
-import type { SeededRandom } from '../../simulation/seeded-random.ts';
-import { anyCount, repeated } from '../inputs.ts';
+import { anyCount, repeated } from '../../support/fuzz-inputs.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { Target } from '../target.ts';
 
 const bytesMax = 16_384;

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { parseBlock } from '../../../ledger/block.ts';
 import type { BulkOperations, EncodedBatch } from '../../../ledger/bulk/bulk.ts';
-import { fabricChain } from '../vectors.ts';
+import { fabricChain } from '../../support/vectors.ts';
 import { bytes, encodeBatch, native, Random, reference } from './fixtures.ts';
 
 /** A batch of envelopes, each with an ID that repeats one byte. */

@@ -10,7 +10,7 @@ import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
 import { computeEnvelopeId } from '../../../ledger/envelope.ts';
 import { concat, messageField } from '../../../ledger/protobuf.ts';
 import { SignedChain } from '../../support/signed-chain.ts';
-import { fabricChain } from '../vectors.ts';
+import { fabricChain } from '../../support/vectors.ts';
 import { alice, bytes, envelope, native, Random, reference } from './fixtures.ts';
 
 const encodeData = (...envelopes: readonly Uint8Array[]): Uint8Array =>

@@ -8,7 +8,7 @@ import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { PublicKey } from '../../../ledger/crypto-interface.ts';
 import { parsePublicKey } from '../../../ledger/public-key.ts';
 import { ed25519Tables } from '../../../native/crypto.ts';
-import { jsonVector } from '../vectors.ts';
+import { jsonVector } from '../../support/vectors.ts';
 import { Random } from './fixtures.ts';
 
 const tables = ed25519Tables!;

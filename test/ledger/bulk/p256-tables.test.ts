@@ -7,7 +7,7 @@ import { p256 } from '@noble/curves/nist.js';
 import t from 'tap';
 import { fromHex } from '../../../base/text.ts';
 import { createP256Tables, type P256Tables } from '../../../native/crypto.ts';
-import { root } from '../vectors.ts';
+import { root } from '../../support/vectors.ts';
 import { Random } from './fixtures.ts';
 
 const { Point } = p256;

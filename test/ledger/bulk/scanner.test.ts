@@ -6,7 +6,7 @@ import t from 'tap';
 import { parseBlock } from '../../../ledger/block.ts';
 import { encodeEnvelope, encodeList, headerTypes } from '../../../ledger/envelope.ts';
 import { type EnvelopeRule, validationCodes } from '../../../ledger/envelope-rule.ts';
-import { fabricChain, fabricConfigBlocks, fabricGenesis } from '../vectors.ts';
+import { fabricChain, fabricConfigBlocks, fabricGenesis } from '../../support/vectors.ts';
 import {
   alice,
   bob,

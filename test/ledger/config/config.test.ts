@@ -9,7 +9,13 @@ import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../../ledger/envelope.ts';
 import { ConfigError } from '../../../ledger/fabric/message.ts';
 import { frameBytesMax } from '../../../orderer/transport/frames.ts';
-import { fabricConfigBlocks, fabricGenesis, flipped, fromHex, vector } from '../vectors.ts';
+import {
+  fabricConfigBlocks,
+  fabricGenesis,
+  flipped,
+  fromHex,
+  vector,
+} from '../../support/vectors.ts';
 
 const anyKey = () => generateSigner('ed25519').signer.publicKeyPem;
 const consenters = [1, 2, 3, 4].map((id) => ({

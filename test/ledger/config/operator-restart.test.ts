@@ -7,7 +7,7 @@ import { encodeEnvelope, serializedIdentity } from '../../../ledger/envelope.ts'
 import { auditBlock, readGenesis } from '../../../ledger/verify/audit.ts';
 import { Auditor } from '../../support/auditor.ts';
 import { certifiedBlock } from '../../support/certified-block.ts';
-import { flipped } from '../vectors.ts';
+import { flipped } from '../../support/vectors.ts';
 
 const [ann, bob, cem, ...orderers] = [1, 2, 3, 1, 2, 3, 4].map((id) => ({
   id,

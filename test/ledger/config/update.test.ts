@@ -25,7 +25,7 @@ import {
 import { makeReceipt, verifyReceipt } from '../../../ledger/verify/receipt.ts';
 import { Auditor } from '../../support/auditor.ts';
 import { certifiedBlock } from '../../support/certified-block.ts';
-import { fabricGenesis, flipped } from '../vectors.ts';
+import { fabricGenesis, flipped } from '../../support/vectors.ts';
 
 const administrators = ['ann', 'bob', 'cem', 'dan'].map((name) => {
   const { signer } = generateSigner(name === 'cem' ? 'p256' : 'ed25519');

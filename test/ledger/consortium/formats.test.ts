@@ -14,8 +14,8 @@ import {
 import { nodeCrypto as crypto } from '../../../ledger/crypto/node.ts';
 import { encodeMessage } from '../../../ledger/protobuf-messages.ts';
 import { validateUpdate } from '../../../ledger/updates/update.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { approvalsOf, termsOf } from '../../support/consortium-parties.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 import { beta, ConfigChain, card, epsilon, headers, three } from './config-chain.ts';
 
 const random = new SeededRandom(1n, 'consortium formats');

@@ -13,8 +13,8 @@ import type {
   KeyAlgorithm,
 } from '../../../ledger/crypto-interface.ts';
 import { concat } from '../../../ledger/protobuf.ts';
-import { generateKey } from '../fabric/msp/certificate-writer.ts';
-import { flipped } from '../vectors.ts';
+import { generateKey } from '../../support/fabric/certificate-writer.ts';
+import { flipped } from '../../support/vectors.ts';
 
 const implementations = [nodeCrypto, portableCrypto, fastestCrypto].map(
   ({ certificates }) => certificates as CertificateCrypto,

@@ -7,7 +7,7 @@ import { fastestCrypto, fastestSigner } from '../../../ledger/crypto/sodium.ts';
 import { isStrictVerifier } from '../../../ledger/crypto/strict-verifier.ts';
 import type { Crypto, PublicKey } from '../../../ledger/crypto-interface.ts';
 import { concat } from '../../../ledger/protobuf.ts';
-import { flipped, fromHex, jsonVector } from '../vectors.ts';
+import { flipped, fromHex, jsonVector } from '../../support/vectors.ts';
 
 const implementations: readonly (readonly [string, Crypto])[] = [
   ['node:crypto', nodeCrypto],

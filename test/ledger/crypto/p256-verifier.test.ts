@@ -5,8 +5,8 @@ import { P256Verifier } from '../../../ledger/crypto/p256-verifier.ts';
 import type { CertificateCrypto, CertificateKey } from '../../../ledger/crypto-interface.ts';
 import { parsePublicKey } from '../../../ledger/public-key.ts';
 import { createP256Tables, type P256Tables } from '../../../native/crypto.ts';
+import { flipped } from '../../support/vectors.ts';
 import { native, Random } from '../bulk/fixtures.ts';
-import { flipped } from '../vectors.ts';
 
 const { key: importKey } = nodeCrypto.certificates as CertificateCrypto;
 

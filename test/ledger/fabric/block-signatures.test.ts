@@ -12,7 +12,13 @@ import { encodeConfig, equalConfigs, parseConfig } from '../../../ledger/fabric/
 import { openEnvelope, parseConfigEnvelope } from '../../../ledger/fabric/envelopes.ts';
 import { validateWrappedConfig } from '../../../ledger/fabric/update.ts';
 import { equalBytes } from '../../../ledger/protobuf.ts';
-import { fabricChain, fabricConfigBlocks, fabricGenesis, flipped, vector } from '../vectors.ts';
+import {
+  fabricChain,
+  fabricConfigBlocks,
+  fabricGenesis,
+  flipped,
+  vector,
+} from '../../support/vectors.ts';
 import { configEnvelope, genesisConfig, newestConfigBlock } from './vectors.ts';
 
 const mustParse = (bytes: Uint8Array): Block => {

@@ -4,7 +4,7 @@ import { readFabricConfig } from '../../../ledger/fabric/config.ts';
 import { type ConfigGroup, parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import { concat, messageField, textField, uintField } from '../../../ledger/protobuf.ts';
-import { vector } from '../vectors.ts';
+import { vector } from '../../support/vectors.ts';
 import {
   applicationOrganisation,
   batchSize,

@@ -12,7 +12,7 @@ import {
 import { proposeUpdate, wrapConfig } from '../../../ledger/fabric/update.ts';
 import { validateFabricUpdate } from '../../../ledger/fabric/updates/ordered-update.ts';
 import { concat, empty, messageField, textField, uintField } from '../../../ledger/protobuf.ts';
-import type { TestIdentity } from '../../fabric/support/organisation.ts';
+import type { TestIdentity } from '../../support/fabric/organisation.ts';
 import {
   applicationOrganisation,
   batchSize,

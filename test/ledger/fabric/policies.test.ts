@@ -4,8 +4,8 @@ import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import type { Identity, MspManager } from '../../../ledger/fabric/msp/msp.ts';
 import { SignaturePolicy } from '../../../ledger/fabric/signature-policy.ts';
 import { concat, toUtf8 } from '../../../ledger/protobuf.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
-import { principals } from './msp/msp-config.ts';
+import { principals } from '../../support/fabric/msp-config.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 import {
   changed,
   consenters,

@@ -11,8 +11,8 @@ import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import { ConfigError } from '../../../ledger/fabric/message.ts';
 import { proposeUpdate, validateWrappedConfig } from '../../../ledger/fabric/update.ts';
 import { equalBytes, textField } from '../../../ledger/protobuf.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { damage } from '../../support/damage.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 import {
   applicationOrganisation,
   batchSize,

@@ -8,7 +8,7 @@ import { makeReceipt, verifyReceipt } from '../../../ledger/verify/receipt.ts';
 import { verifyBlocks } from '../../../ledger/verify/verify-blocks.ts';
 import { Auditor } from '../../support/auditor.ts';
 import { raftChain } from '../../support/raft-chain.ts';
-import { flipped } from '../vectors.ts';
+import { flipped } from '../../support/vectors.ts';
 
 const [genesis, ...blocks] = raftChain as [Uint8Array, ...Uint8Array[]];
 

@@ -24,7 +24,7 @@ import {
   textField,
   uintField,
 } from '../../../ledger/protobuf.ts';
-import { type TestIdentity, TestOrganisation } from '../../fabric/support/organisation.ts';
+import { type TestIdentity, TestOrganisation } from '../../support/fabric/organisation.ts';
 
 export const channelName = 'test-channel';
 

@@ -16,7 +16,7 @@ import {
   messageField,
   textField,
 } from '../../../ledger/protobuf.ts';
-import type { TestIdentity } from '../../fabric/support/organisation.ts';
+import type { TestIdentity } from '../../support/fabric/organisation.ts';
 import { channelName } from './test-channel.ts';
 
 type Sets = {

@@ -7,7 +7,7 @@ import { type FabricConfig, fabricConfigOfBlock } from '../../../ledger/fabric/c
 import { equalConfigs, parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { proposeUpdate, validateWrappedConfig } from '../../../ledger/fabric/update.ts';
 import { getBytes } from '../../../ledger/protobuf.ts';
-import { flipped, vector } from '../vectors.ts';
+import { flipped, vector } from '../../support/vectors.ts';
 import { batchSize, changed, readAs, value } from './test-channel.ts';
 import {
   configEnvelope,

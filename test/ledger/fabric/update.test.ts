@@ -17,8 +17,8 @@ import {
   wrapConfig,
 } from '../../../ledger/fabric/update.ts';
 import { concat, equalBytes, messageField, textField } from '../../../ledger/protobuf.ts';
-import type { TestIdentity } from '../../fabric/support/organisation.ts';
-import { principals } from './msp/msp-config.ts';
+import { principals } from '../../support/fabric/msp-config.ts';
+import type { TestIdentity } from '../../support/fabric/organisation.ts';
 import {
   applicationOrganisation,
   batchSize,

@@ -2,7 +2,7 @@
 import { parseBlock } from '../../../ledger/block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
-import { fabricGenesis, vector } from '../vectors.ts';
+import { fabricGenesis, vector } from '../../support/vectors.ts';
 
 export const genesisConfig = fabricConfigOfBlock(nodeCrypto, fabricGenesis);
 

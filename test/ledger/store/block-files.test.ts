@@ -4,10 +4,10 @@ import type { Folder } from '../../../base/io/disk.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { BlockFiles } from '../../../ledger/store/block-files.ts';
 import { verifiedEntry } from '../../../ledger/store/block-integrity.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
-import { VirtualDisk } from '../../simulation/virtual-disk.ts';
 import { damage } from '../../support/damage.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 import { makeChain } from '../../support/unsigned-chain.ts';
+import { VirtualDisk } from '../../support/virtual-disk.ts';
 
 const entries = makeChain(30).map((block) => verifiedEntry(nodeCrypto, block));
 const markers = new SeededRandom(2n, 'marker');

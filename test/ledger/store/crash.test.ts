@@ -13,10 +13,10 @@ import { DiskChain } from '../../../ledger/store/disk-chain.ts';
 import { fileNames } from '../../../ledger/store/file-names.ts';
 import { emptyTip, openChain } from '../../../ledger/store/open-chain.ts';
 import type { Store } from '../../../ledger/store-interface.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
-import { VirtualDisk } from '../../simulation/virtual-disk.ts';
 import { MemoryDatabase } from '../../support/memory-database.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 import { makeChain } from '../../support/unsigned-chain.ts';
+import { VirtualDisk } from '../../support/virtual-disk.ts';
 
 const chain = makeChain(50);
 const unlimited = Number.POSITIVE_INFINITY;

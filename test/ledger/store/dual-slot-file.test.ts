@@ -1,7 +1,7 @@
 import t from 'tap';
 import { DualSlotFile } from '../../../base/io/dual-slot-file.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
-import { VirtualDisk } from '../../simulation/virtual-disk.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
+import { VirtualDisk } from '../../support/virtual-disk.ts';
 
 const value = (height: number) => ({ height, hash: new Uint8Array(32).fill(height) });
 

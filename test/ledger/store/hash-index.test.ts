@@ -4,8 +4,8 @@ import type { Folder } from '../../../base/io/disk.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { HashIndex } from '../../../ledger/store/hash-index.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
-import { VirtualDisk } from '../../simulation/virtual-disk.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
+import { VirtualDisk } from '../../support/virtual-disk.ts';
 
 /** Enough for a file. */
 const blocks = 10_000;

@@ -3,8 +3,8 @@ import t from 'tap';
 import { entryKey } from '../../../ledger/store/index-entry.ts';
 import { mergeRuns } from '../../../ledger/store/merge-runs.ts';
 import { entriesPerPage, MemoryRun, type Run } from '../../../ledger/store/run.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
-import { VirtualDisk } from '../../simulation/virtual-disk.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
+import { VirtualDisk } from '../../support/virtual-disk.ts';
 
 const random = new SeededRandom(1n, 'runs');
 const idBytes = 8;

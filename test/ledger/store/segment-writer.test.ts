@@ -2,8 +2,8 @@
 import t from 'tap';
 import { pageBytes } from '../../../base/io/direct-io.ts';
 import { SegmentWriter } from '../../../ledger/store/segment-writer.ts';
-import { SeededRandom } from '../../simulation/seeded-random.ts';
-import { VirtualDisk } from '../../simulation/virtual-disk.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
+import { VirtualDisk } from '../../support/virtual-disk.ts';
 
 const random = new SeededRandom(1n, 'pieces');
 const bufferBytes = 2 * pageBytes;

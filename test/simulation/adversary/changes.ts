@@ -2,7 +2,7 @@
  * Small changes of one field, chosen by the type of its value alone (Winter et al.: ByzzFuzz, OOPSLA 2023).
  * A message that differs a little from a correct one passes more checks than random bytes do.
  */
-import type { SeededRandom } from '../seeded-random.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 import {
   copyOf,
   type Field,

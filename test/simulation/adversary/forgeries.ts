@@ -1,7 +1,8 @@
 /** Makes the messages of one mutation or flood: changed copies of a message, and their companions. */
+
+import { SeededRandom } from '../../support/seeded-random.ts';
 import type { WireMessage } from '../byzantine/interceptor.ts';
 import { servedKinds } from '../public-chain.ts';
-import { SeededRandom } from '../seeded-random.ts';
 import { type Choice, changeField, chooseNumber, chosen } from './changes.ts';
 import { counterCalls } from './counter-calls.ts';
 import { copyOf, type Fields, fieldsOf, fillFrom } from './fields.ts';

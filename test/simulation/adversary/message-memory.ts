@@ -2,8 +2,9 @@
  * The messages that the Byzantine orderers of one chain have sent, received or forged. Of each kind it keeps
  * the newest, and a sample of all older ones. A message is decoded only when its fields are needed.
  */
+
+import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { WireMessage } from '../byzantine/interceptor.ts';
-import type { SeededRandom } from '../seeded-random.ts';
 import { type Fields, fieldsOf } from './fields.ts';
 
 export type Age = 'newest' | 'recent' | 'old';

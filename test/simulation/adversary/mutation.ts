@@ -3,7 +3,7 @@
  * plain data, so that a run can be repeated without some of them. Only the names of the kinds of messages
  * enter the draw.
  */
-import type { SeededRandom } from '../seeded-random.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 
 /** A Byzantine orderer treats some of its messages differently, for some rounds or for good. */
 export type Mutation = {

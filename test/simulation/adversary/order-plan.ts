@@ -3,7 +3,7 @@
  * sequences than the clients cause. A plan is a random loop of steps, which `own-order.ts` repeats at a high rate. A
  * step says from which sources a proposal takes its references, and knows no weakness of any protocol.
  */
-import type { SeededRandom } from '../seeded-random.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 
 export const sources = [
   /** No reference. */

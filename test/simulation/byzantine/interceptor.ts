@@ -12,7 +12,7 @@ import type { CodecContext } from '../../../orderer/consensus/interface.ts';
 import type { Digest, Proposal, Sequence, View } from '../../../orderer/consensus/types.ts';
 import type { Epoch } from '../../../orderer/epoch/epoch.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
-import type { SeededRandom } from '../seeded-random.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 
 /** One message from one orderer to another. */
 export type WireMessage =

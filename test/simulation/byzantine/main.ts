@@ -9,11 +9,11 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { FaultModelName } from '../../../ledger/fault-model.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 import { caseOf, printResult } from '../batch-run.ts';
 import { attacksOf, drawnAttacksOf, parseFaultModelChoice } from '../fault-models.ts';
 import { createCase } from '../regression-case.ts';
 import { faultModelsFor, replayArgumentsOf } from '../runs.ts';
-import { SeededRandom } from '../seeded-random.ts';
 import type { RunResult } from '../simulate.ts';
 import { describeLatencies } from '../timed-run.ts';
 import { WorkerPool } from '../worker-pool.ts';

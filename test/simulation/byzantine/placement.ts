@@ -1,10 +1,10 @@
 /** Simulation runs for one or two given Byzantine strategies, in given roles. */
 
 import { type FaultModelName, faultModelNames } from '../../../ledger/fault-model.ts';
+import type { SeededRandom } from '../../support/seeded-random.ts';
 import { attacksOf, drawnAttacksOf } from '../fault-models.ts';
 import { drawIncidents } from '../faults.ts';
 import type { ProfileOverrides } from '../run-profile.ts';
-import type { SeededRandom } from '../seeded-random.ts';
 import { type Role, roles } from '../simulated-protocol.ts';
 import { timedProfile } from '../timed-run.ts';
 

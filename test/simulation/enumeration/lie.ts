@@ -2,10 +2,11 @@
  * One lie as data, and the message that it forges. A *step* is one message that the liar receives, or sends to
  * any number of peers. Until the first lie, all runs of a scene have the same steps.
  */
+
+import { SeededRandom } from '../../support/seeded-random.ts';
 import { applyChange, type ChangeContext } from '../adversary/changes.ts';
 import { copyOf, type Fields, fieldsOf, isBytes } from '../adversary/fields.ts';
 import type { Message } from '../adversary/wire-codec.ts';
-import { SeededRandom } from '../seeded-random.ts';
 
 export type Direction = 'sent' | 'received';
 

@@ -3,7 +3,7 @@
  * It records each of its scenes once without lies, and numbers all runs that follow from these recordings.
  */
 import { type FaultModelName, faultModelNames } from '../../../ledger/fault-model.ts';
-import { SeededRandom } from '../seeded-random.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 import { CoreWorld, ignoredLie } from './core-world.ts';
 import type { LiarPlan } from './liar.ts';
 import { describeLie } from './lie.ts';

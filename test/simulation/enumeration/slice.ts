@@ -1,5 +1,5 @@
 /** Some runs of one part, as a worker process executes them. */
-import { SeededRandom } from '../seeded-random.ts';
+import { SeededRandom } from '../../support/seeded-random.ts';
 import { type Family, families, Part } from './part.ts';
 
 export type Slice = {

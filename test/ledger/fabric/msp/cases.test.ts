@@ -3,6 +3,7 @@ import { nodeCrypto } from '../../../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
 import type { Crypto } from '../../../../ledger/crypto-interface.ts';
 import { MspManager, readMsp } from '../../../../ledger/fabric/msp/msp.ts';
+import { mspConfig, rolesOf, serializedIdentity } from '../../../support/fabric/msp-config.ts';
 import type { MspCase } from './cases/case.ts';
 import { chainCases } from './cases/chains.ts';
 import { alternativeNameCases, constraintCases } from './cases/name-constraints.ts';
@@ -10,7 +11,6 @@ import { policyCases } from './cases/policies.ts';
 import { principalCases } from './cases/principals.ts';
 import { revocationCases, roleCases } from './cases/roles.ts';
 import { setupCases } from './cases/setup.ts';
-import { mspConfig, rolesOf, serializedIdentity } from './msp-config.ts';
 
 /** The expected part of an error, if the error contains it. */
 const shorten = (error: string, expected = ''): string =>

@@ -8,9 +8,15 @@ import { formatName } from '../../../../ledger/fabric/x509/distinguished-name.ts
 import { readPem } from '../../../../ledger/fabric/x509/pem.ts';
 import { formatTime } from '../../../../ledger/fabric/x509/time.ts';
 import { toUtf8 } from '../../../../ledger/protobuf.ts';
-import { SeededRandom } from '../../../simulation/seeded-random.ts';
 import { damage } from '../../../support/damage.ts';
-import { extension, extensions, issue, name, toPem } from './certificate-writer.ts';
+import {
+  extension,
+  extensions,
+  issue,
+  name,
+  toPem,
+} from '../../../support/fabric/certificate-writer.ts';
+import { SeededRandom } from '../../../support/seeded-random.ts';
 import { richCertificates } from './rich-certificates.ts';
 
 const portable = portableCrypto.certificates as CertificateCrypto;

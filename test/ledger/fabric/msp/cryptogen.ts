@@ -1,7 +1,7 @@
 /** The certificates that Fabric's `cryptogen` made for the chains in `test/vectors/fabric`. */
 
-import { vector } from '../../vectors.ts';
-import type { MspOptions } from './msp-config.ts';
+import type { MspOptions } from '../../../support/fabric/msp-config.ts';
+import { vector } from '../../../support/vectors.ts';
 
 const folder = 'fabric/crypto-config-bft';
 

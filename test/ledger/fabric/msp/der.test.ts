@@ -1,7 +1,7 @@
 import t from 'tap';
 import { DerReader, encodeElement, tags } from '../../../../ledger/der.ts';
-import { SeededRandom } from '../../../simulation/seeded-random.ts';
-import { fromHex } from '../../vectors.ts';
+import { SeededRandom } from '../../../support/seeded-random.ts';
+import { fromHex } from '../../../support/vectors.ts';
 
 const reader = (hex: string) => new DerReader(fromHex(hex));
 

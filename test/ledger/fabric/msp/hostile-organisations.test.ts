@@ -9,8 +9,8 @@ import {
   messageField,
   textField,
 } from '../../../../ledger/protobuf.ts';
-import { TestOrganisation } from '../../../fabric/support/organisation.ts';
-import { mspConfig, usualNodeOus } from './msp-config.ts';
+import { mspConfig, usualNodeOus } from '../../../support/fabric/msp-config.ts';
+import { TestOrganisation } from '../../../support/fabric/organisation.ts';
 
 const usual = { roots: [new TestOrganisation('Org').authority.certificate], nodeOus: usualNodeOus };
 

@@ -9,10 +9,16 @@ import type { CertificateCrypto, Crypto } from '../../../../ledger/crypto-interf
 import { MspManager, readMsp } from '../../../../ledger/fabric/msp/msp.ts';
 import { readPem } from '../../../../ledger/fabric/x509/pem.ts';
 import { concat, textField, toUtf8, uintField, varint } from '../../../../ledger/protobuf.ts';
-import { flipped } from '../../vectors.ts';
-import { issue, toPem } from './certificate-writer.ts';
+import { issue, toPem } from '../../../support/fabric/certificate-writer.ts';
+import {
+  mspConfig,
+  principals,
+  rolesOf,
+  serializedIdentity,
+  usualNodeOus,
+} from '../../../support/fabric/msp-config.ts';
+import { flipped } from '../../../support/vectors.ts';
 import { ordererOrg, org1, org2 } from './cryptogen.ts';
-import { mspConfig, principals, rolesOf, serializedIdentity, usualNodeOus } from './msp-config.ts';
 
 const implementations = { nodeCrypto, portableCrypto, fastestCrypto };
 

@@ -9,7 +9,7 @@ import {
   issue,
   name,
   objectIdentifier,
-} from './certificate-writer.ts';
+} from '../../../support/fabric/certificate-writer.ts';
 
 const sequence = (...parts: readonly Uint8Array[]) => encodeElement(tags.sequence, ...parts);
 const policy = objectIdentifier('1.2.3.4');

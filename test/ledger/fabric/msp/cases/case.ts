@@ -1,7 +1,7 @@
 /** An organisation, and the verdicts of Fabric v3.1.5 on it and on its members. */
 import type { MspLevel } from '../../../../../ledger/fabric/msp/msp.ts';
-import { issue } from '../certificate-writer.ts';
-import { type MspOptions, usualNodeOus } from '../msp-config.ts';
+import { issue } from '../../../../support/fabric/certificate-writer.ts';
+import { type MspOptions, usualNodeOus } from '../../../../support/fabric/msp-config.ts';
 
 export type MspCase = {
   readonly title: string;

@@ -8,7 +8,7 @@ import {
   issue,
   name,
   toPem,
-} from '../certificate-writer.ts';
+} from '../../../../support/fabric/certificate-writer.ts';
 import {
   client,
   type IdentityCase,

@@ -1,5 +1,9 @@
 /** Authorities that may only issue certificates for some names. */
-import { extensions, issue, objectIdentifier } from '../certificate-writer.ts';
+import {
+  extensions,
+  issue,
+  objectIdentifier,
+} from '../../../../support/fabric/certificate-writer.ts';
 import { type IdentityCase, type MspCase, usual } from './case.ts';
 
 type Name = readonly [tag: number, value: string | Uint8Array];

@@ -1,6 +1,10 @@
 /** Authorities that require certificate policies. */
 import { encodeElement, tags } from '../../../../../ledger/der.ts';
-import { extension, issue, objectIdentifier } from '../certificate-writer.ts';
+import {
+  extension,
+  issue,
+  objectIdentifier,
+} from '../../../../support/fabric/certificate-writer.ts';
 import { type MspCase, root, usual } from './case.ts';
 
 const sequence = (...parts: readonly Uint8Array[]) => encodeElement(tags.sequence, ...parts);

@@ -1,8 +1,8 @@
 /** What policies can require of a signer. */
 import { nodeCertificates } from '../../../../../ledger/crypto/node.ts';
 import { bytesField, concat, uintField } from '../../../../../ledger/protobuf.ts';
-import { issue } from '../certificate-writer.ts';
-import { principals, serializedIdentity } from '../msp-config.ts';
+import { issue } from '../../../../support/fabric/certificate-writer.ts';
+import { principals, serializedIdentity } from '../../../../support/fabric/msp-config.ts';
 import { client, type MspCase, otherIntermediate, otherRoot, peer, root, usual } from './case.ts';
 
 const highS = issue({ issuer: root, units: ['client', 'sales'], hasHighS: true });

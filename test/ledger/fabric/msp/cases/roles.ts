@@ -1,6 +1,6 @@
 /** Organizational units, roles, administrators and levels. */
-import { issue, revoke, toPem } from '../certificate-writer.ts';
-import { usualNodeOus } from '../msp-config.ts';
+import { issue, revoke, toPem } from '../../../../support/fabric/certificate-writer.ts';
+import { usualNodeOus } from '../../../../support/fabric/msp-config.ts';
 import {
   admin,
   client,

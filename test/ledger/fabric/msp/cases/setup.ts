@@ -1,5 +1,11 @@
 /** Configs of organisations, most of them invalid. */
-import { extensions, generateKey, issue, revoke, toPem } from '../certificate-writer.ts';
+import {
+  extensions,
+  generateKey,
+  issue,
+  revoke,
+  toPem,
+} from '../../../../support/fabric/certificate-writer.ts';
 import {
   client,
   intermediate,
