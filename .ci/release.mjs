@@ -111,7 +111,11 @@ function checkTools(platforms) {
 
 function packPackage(source, target, platforms) {
   // `prepack` does this, too, but npm leaves it out for a user who has set `ignore-scripts`.
-  outputOf('node', ['deploy/setup.mjs', 'packages', 'javascript', 'packaged'], source);
+  outputOf(
+    'node',
+    ['deploy/setup.mjs', 'packages', 'javascript', 'packaged', '--project=package'],
+    source,
+  );
   outputOf('npm', ['pack', '--ignore-scripts', '--pack-destination', target], source);
   const [file] = readdirSync(target);
   const packed = linesOf(outputOf('tar', ['--list', '--file', join(target, file)]));

@@ -7,22 +7,18 @@ import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
 import { brotliCompressSync, gzipSync } from 'node:zlib';
 
-/** The folder that `api/pages/assets.ts` reads, below the folder of the compiled code. */
-export const assetsFolder = (out) => join(out, 'api/pages/assets');
-
 /** Returns a warning if it fails: esbuild's program is an optional package, and all else works without it. */
-export function buildDashboard(out) {
+export function buildDashboard(folder) {
   try {
-    bundle(out);
+    bundle(folder);
   } catch (error) {
     return `The dashboard was not built: ${error.message}\n`;
   }
 }
 
-function bundle(out) {
+function bundle(folder) {
   // Loaded here, because this file is imported before the packages are installed.
   const { buildSync } = createRequire(import.meta.url)('esbuild');
-  const folder = assetsFolder(out);
   const options = {
     absWorkingDir: import.meta.dirname,
     bundle: true,

@@ -20,6 +20,9 @@ export const productFolders = [
   'rdma-binding',
 ];
 
+/** Where `api/pages/assets.ts` reads the dashboard's scripts and styles. */
+export const assetsFolder = (out) => join(out, 'bundles/dashboard');
+
 /** The manuals of versions 0.1 and 0.2 told users of a checkout to import these modules from `out/api/`. */
 const releasedModules = ['client/client.js', 'package/node.js'];
 

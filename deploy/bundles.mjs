@@ -6,62 +6,93 @@
  * The compiled file of an executable is kept as `<name>.unbundled.js`, and its path gets an import of
  * the bundle. All other compiled modules stay, for the library, the tests and the benchmarks.
  */
+import { existsSync } from 'node:fs';
 import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { listFiles } from './addons.mjs';
+import { productFolders } from './build-layout.mjs';
 
-const orderers = ['orderer/main.js', 'fabric/main.js'];
-const commandLine = 'deploy/cli.js';
+const onlyInCommands = ['bench', 'cli', 'coordination', 'deploy', 'package'];
+
+/**
+ * Each is made on its own: code that entries share is split into further files, and each command is an entry.
+ * `folders` have all modules that the bundle can contain.
+ */
+export const bundles = {
+  orderers: {
+    executables: ['orderer/main.js', 'fabric/main.js'],
+    folders: productFolders.filter((folder) => !onlyInCommands.includes(folder)),
+  },
+  commands: { executables: ['deploy/cli.js'], folders: productFolders },
+};
+
+const executables = Object.values(bundles).flatMap((each) => each.executables);
 
 /** The form in which orderers name a module that another thread loads. */
 const threadModuleUrl = /new URL\('(\.[\w./-]+\.js)', import\.meta\.url\)/g;
 
 /** `orderer/main.js` becomes `orderer-main`. */
 const bundleNameOf = (module) => module.replace(/\.js$/, '').replaceAll('/', '-');
+const unbundledOf = (file) => file.replace(/\.js$/, '.unbundled.js');
 
-export const bundlesFolder = (out) => join(out, 'bundles');
+/** The modules that the compiler has written to these folders of `out`, wherever `useBundle` has put them. */
+export async function listModules(out, folders) {
+  const files = (await Promise.all(folders.map((name) => listFiles(join(out, name))))).flat();
+  const all = new Set(files);
+  return files
+    .filter((file) => file.endsWith('.js') && !file.endsWith('.unbundled.js'))
+    .map((file) => (all.has(unbundledOf(file)) ? unbundledOf(file) : file));
+}
+
+/** Lets the executables load the single modules again, so that none runs a bundle of earlier code. */
+export async function leaveBundles(out) {
+  for (const file of executables.map((module) => join(out, module)))
+    if (existsSync(unbundledOf(file))) await rename(unbundledOf(file), file);
+}
+
+export async function useBundle(out, name) {
+  for (const module of bundles[name].executables) {
+    const file = join(out, module);
+    if (existsSync(unbundledOf(file))) continue;
+    await rename(file, unbundledOf(file));
+    await writeFile(file, `import '../bundles/${name}/${bundleNameOf(module)}.js';\n`);
+  }
+}
 
 /** Returns a warning if it fails: esbuild's program is an optional package, and all works without it. */
-export async function bundleExecutables(out) {
-  await rm(bundlesFolder(out), { recursive: true, force: true });
+export async function makeBundle(out, name) {
+  const folder = join(out, 'bundles', name);
+  await rm(folder, { recursive: true, force: true });
   try {
     const threadModules = await findThreadModules(out);
-    // Separately: code that entries share is split into further files, and each command is an entry.
-    await bundle(out, [...orderers, ...threadModules], threadModules);
-    await bundle(out, [commandLine], threadModules);
+    const modules = [...bundles[name].executables, ...(name === 'orderers' ? threadModules : [])];
+    await bundle(out, folder, modules, threadModules);
   } catch (error) {
-    return `The executables were not bundled, and start more slowly: ${error.message}\n`;
-  }
-  for (const module of [...orderers, commandLine]) {
-    const file = join(out, module);
-    await rename(file, file.replace(/\.js$/, '.unbundled.js'));
-    await writeFile(file, `import '../bundles/${bundleNameOf(module)}.js';\n`);
+    return `The ${name} were not bundled, and start more slowly: ${error.message}\n`;
   }
 }
 
 async function findThreadModules(out) {
   const modules = new Set();
-  for (const folder of orderers.map(dirname)) {
-    for (const file of await listFiles(join(out, folder))) {
-      if (!file.endsWith('.js')) continue;
-      for (const [, path] of (await readFile(file, 'utf8')).matchAll(threadModuleUrl))
-        modules.add(relative(out, join(dirname(file), path)));
-    }
+  for (const file of await listModules(out, bundles.orderers.executables.map(dirname))) {
+    for (const [, path] of (await readFile(file, 'utf8')).matchAll(threadModuleUrl))
+      modules.add(relative(out, join(dirname(file), path)));
   }
   return modules;
 }
 
-function bundle(out, modules, threadModules) {
+function bundle(out, folder, modules, threadModules) {
   // Loaded here, because this file is imported before the packages are installed.
   const { build } = createRequire(import.meta.url)('esbuild');
-  const load = async ({ path }) => ({
-    contents: relocate(relative(out, path), await readFile(path, 'utf8'), threadModules),
-  });
+  const load = async ({ path }) => {
+    const code = await readFile(existsSync(unbundledOf(path)) ? unbundledOf(path) : path, 'utf8');
+    return { contents: relocate(relative(out, path), code, threadModules) };
+  };
   return build({
     absWorkingDir: out,
     entryPoints: modules.map((module) => ({ in: `./${module}`, out: bundleNameOf(module) })),
-    outdir: bundlesFolder(out),
+    outdir: folder,
     bundle: true,
     splitting: true,
     format: 'esm',
@@ -85,10 +116,10 @@ function relocate(module, code, threadModules) {
   // With brackets, so that the replacement of `import.meta.url` below leaves it as it is.
   const relocateThread = (text, path) =>
     threadModules.has(join(folder, path))
-      ? `new URL('./${bundleNameOf(join(folder, path))}.js', import.meta['url'])`
+      ? `new URL('../orderers/${bundleNameOf(join(folder, path))}.js', import.meta['url'])`
       : text;
   return code
     .replaceAll(threadModuleUrl, relocateThread)
-    .replaceAll('import.meta.url', `new URL('../${module}', import.meta.url).href`)
-    .replaceAll('import.meta.dirname', `(import.meta.dirname + '/../${folder}')`);
+    .replaceAll('import.meta.url', `new URL('../../${module}', import.meta.url).href`)
+    .replaceAll('import.meta.dirname', `(import.meta.dirname + '/../../${folder}')`);
 }

@@ -26,7 +26,7 @@ import {
   root,
   SetupError,
 } from './addons.mjs';
-import { productFolders, writeReleasedModules } from './build-layout.mjs';
+import { assetsFolder, productFolders, writeReleasedModules } from './build-layout.mjs';
 
 const load = createRequire(import.meta.url);
 
@@ -43,7 +43,7 @@ export function compileSources() {
         }
       }
       writeReleasedModules(unfinished);
-      const warning = buildDashboard(unfinished);
+      const warning = buildDashboard(assetsFolder(unfinished));
       if (warning) console.error(warning.trimEnd());
       renameSync(unfinished, out);
     } finally {

@@ -4,16 +4,17 @@
  * `npm test` run it first; it is plain JavaScript, because nothing is compiled yet. A step is
  * skipped if its inputs and results have not changed since it last succeeded.
  *
- *     node deploy/setup.mjs [packages] [runner] [native] [pkcs11] [javascript] [packaged]
+ *     node deploy/setup.mjs [packages] [runner] [native] [pkcs11] [javascript] [packaged] [--project NAME]...
  *
- * Default: all steps but the last, which compiles the addons for `npm pack`.
+ * Default: all steps but the last, which compiles the addons for `npm pack`. With `--project`, the step
+ * `javascript` builds only those files of `projects/`, such as `core` or `tests/core`, and what they refer to.
  */
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
-import { assetsFolder, buildDashboard } from '../dashboard/build.mjs';
+import { parseArgs } from 'node:util';
 import {
   acquireLock,
   addons,
@@ -29,19 +30,22 @@ import {
   SetupError,
   toSetupError,
 } from './addons.mjs';
-import { productFolders, writeReleasedModules } from './build-layout.mjs';
-import { bundleExecutables, bundlesFolder } from './bundles.mjs';
+import { assetsFolder, productFolders, writeReleasedModules } from './build-layout.mjs';
+import { bundles, leaveBundles, listModules, makeBundle, useBundle } from './bundles.mjs';
 import { joinDeclarations } from './declarations.mjs';
 
 const modules = join(root, 'node_modules');
 const stampFolder = join(modules, '.verbatim');
-const sourceFolders = [...productFolders, 'test'];
+const out = join(root, 'out');
+const compiledFolders = [...productFolders, 'test'];
 
-async function hashFiles(files, ...settings) {
+function hashFiles(files, ...settings) {
   const hash = createHash('sha256').update(JSON.stringify(settings));
   for (const file of files) {
-    const bytes = await readFile(file).catch(() => undefined);
-    hash.update(`\n${relative(root, file)} ${bytes?.length ?? 'missing'}\n`).update(bytes ?? '');
+    const bytes = existsSync(file) ? readFileSync(file) : undefined;
+    // A module is the same whether or not an executable's bundle stands in its place.
+    const name = relative(root, file).replace('.unbundled.js', '.js');
+    hash.update(`\n${name} ${bytes?.length ?? 'missing'}\n`).update(bytes ?? '');
   }
   return hash.digest('hex');
 }
@@ -70,22 +74,25 @@ async function step(title, work) {
   }
 }
 
-/** Runs `work` unless the inputs and results are the same as after the last success. */
+/**
+ * Runs `work` unless the inputs and results are the same as after its last run, and tells it whether the results
+ * are. `work` returns a warning if it has not succeeded. Then this returns false, and the step is repeated next time.
+ */
 async function runIfChanged(name, title, { inputs, results, settings = [] }, work) {
   const stamp = join(stampFolder, name);
+  const [lastInputs, lastResults] = (await readFile(stamp, 'utf8').catch(() => '')).split(' ');
   // Taken before the work, so that a source that changes meanwhile is built again the next time.
-  const inputsHash = await hashFiles(await inputs(), ...settings);
-  const digest = async () => `${inputsHash} ${await hashFiles(await results())}`;
-  if ((await readFile(stamp, 'utf8').catch(() => '')) === (await digest())) return;
+  const inputsHash = hashFiles(await inputs(), ...settings);
+  const areResultsIntact = hashFiles(await results()) === lastResults;
+  if (inputsHash === lastInputs && areResultsIntact) return true;
+  let warning;
   await step(title, async () => {
-    const note = await work();
-    // A note is a warning. Without a stamp, the step runs again next time and repeats it.
-    if (note === undefined) {
-      await mkdir(stampFolder, { recursive: true });
-      await writeFile(stamp, await digest());
-    }
-    return note;
+    warning = await work(areResultsIntact);
+    await mkdir(stampFolder, { recursive: true });
+    await writeFile(stamp, `${warning ? 'failed' : inputsHash} ${hashFiles(await results())}`);
+    return warning;
   });
+  return warning === undefined;
 }
 
 /**
@@ -229,47 +236,82 @@ async function packaged() {
   }
 }
 
-async function javascript() {
-  const out = join(root, 'out');
-  const publicTypes = join(root, 'package/index.d.ts');
-  const inputs = async () => {
-    const files = await Promise.all(sourceFolders.map((folder) => listFiles(join(root, folder))));
-    const sources = files.flat().filter((file) => file.endsWith('.ts') && file !== publicTypes);
-    return [join(root, 'tsconfig.json'), join(root, 'deploy/bundles.mjs'), ...sources];
-  };
-  const listCompiled = async () =>
-    (await listFiles(out)).filter((file) => !file.startsWith(`${assetsFolder(out)}/`));
-  const results = async () => [...(await listCompiled()), publicTypes];
-  await runIfChanged('javascript', 'Compiling TypeScript', { inputs, results }, async () => {
-    for (const file of await listCompiled()) {
-      // The executables need their bundles until the compiler has replaced them.
-      if (file.startsWith(`${bundlesFolder(out)}/`)) continue;
-      const source = join(root, relative(out, file).replace(/\.js(\.map)?$/, '.ts'));
-      if (!existsSync(source)) await rm(file, { force: true });
-    }
-    const result = await run(join(modules, '.bin/tsc'), []);
-    writeReleasedModules(out);
-    // 2: there are type errors, but JavaScript was written. `npm run check` fails on them.
-    if (result.code === 2) return `${result.output.trimEnd()}\n`;
-    if (result.code !== 0) throw toSetupError('tsc', result);
-    const types = await run(join(modules, '.bin/tsc'), ['-p', 'package']);
-    if (types.code !== 0) throw toSetupError('tsc -p package', types);
-    joinDeclarations(join(out, 'declarations'), 'package/node.d.ts', publicTypes);
-    return bundleExecutables(out);
-  });
-  await dashboard(out);
+/** The files of these projects, and of all to which they refer. */
+function withReferences(files) {
+  const all = new Set(files);
+  for (const file of all) {
+    const { references = [] } = JSON.parse(readFileSync(file, 'utf8'));
+    for (const { path } of references) all.add(join(dirname(file), path));
+  }
+  return all;
 }
 
-async function dashboard(out) {
-  const inputs = async () => {
-    const folders = ['api', 'base', 'client', 'dashboard', 'ledger', 'proofs'];
-    const files = await Promise.all(folders.map((name) => listFiles(join(root, name))));
-    const sources = files.flat().filter((file) => /\.(ts|mjs|css)$/.test(file));
-    return [join(root, 'package-lock.json'), ...sources];
+/** Lists the files of these folders whose names match the pattern. */
+async function listSources(folders, pattern) {
+  const files = await Promise.all(folders.map((folder) => listFiles(join(root, folder))));
+  return files.flat().filter((file) => pattern.test(file));
+}
+
+async function javascript(names) {
+  const fileOf = (name) => join(root, 'projects', `${name}.json`);
+  const unknown = names.find((name) => !existsSync(fileOf(name)));
+  if (unknown) throw new SetupError(`There is no project "${unknown}" in projects/.`);
+  const projects = withReferences(names.map(fileOf));
+  const isCompiled = await compile(names.map(fileOf), projects);
+  if (!projects.has(fileOf('package'))) return;
+  if (isCompiled) {
+    const types = join(root, 'package/index.d.ts');
+    joinDeclarations(join(out, 'declarations'), 'package/node.d.ts', types);
+  }
+  for (const name of Object.keys(bundles)) await bundle(name);
+  await dashboard();
+}
+
+/** The compiler itself finds out which files depend on a change. It does not notice changes of its results. */
+function compile(chosen, projects) {
+  const inputs = async () => [
+    join(root, 'projects/options.json'),
+    ...projects,
+    ...(await listSources([...compiledFolders, 'dashboard'], /(?<!\.d)\.ts$/)),
+  ];
+  const results = () => listModules(out, compiledFolders);
+  const build = async (areResultsIntact) => {
+    await leaveBundles(out);
+    for (const file of await results()) {
+      if (existsSync(join(root, relative(out, file).replace(/js$/, 'ts')))) continue;
+      for (const each of [file, `${file}.map`]) await rm(each, { force: true });
+    }
+    if (!areResultsIntact) await rm(join(out, 'projects'), { recursive: true, force: true });
+    const result = await run(join(modules, '.bin/tsc'), ['--build', ...chosen]);
+    writeReleasedModules(out);
+    if (result.code === 0) return;
+    // JavaScript is written in spite of type errors. `npm run check` fails on them.
+    if (/: error TS\d+: /.test(result.output)) return `${result.output.trimEnd()}\n`;
+    throw toSetupError('tsc', result);
   };
+  return runIfChanged('javascript', 'Compiling TypeScript', { inputs, results }, build);
+}
+
+async function bundle(name) {
+  const inputs = async () => [
+    join(root, 'deploy/bundles.mjs'),
+    ...(await listModules(out, bundles[name].folders)),
+  ];
+  const results = () => listFiles(join(out, 'bundles', name));
+  const make = () => makeBundle(out, name);
+  if (await runIfChanged(name, `Bundling the ${name}`, { inputs, results }, make))
+    await useBundle(out, name);
+}
+
+async function dashboard() {
+  const folders = ['api/formats', 'api/pages', 'base', 'client', 'dashboard', 'ledger', 'proofs'];
+  const inputs = async () => [
+    join(root, 'package-lock.json'),
+    ...(await listSources(folders, /\.(ts|mjs|css)$/)),
+  ];
   const results = () => listFiles(assetsFolder(out));
-  await runIfChanged('dashboard', 'Bundling the dashboard', { inputs, results }, () =>
-    buildDashboard(out),
+  await runIfChanged('dashboard', 'Bundling the dashboard', { inputs, results }, async () =>
+    (await import('../dashboard/build.mjs')).buildDashboard(assetsFolder(out)),
   );
 }
 
@@ -280,14 +322,18 @@ async function main() {
       `Verbatim requires Node.js 20.19 or newer; this is ${process.versions.node}.`,
     );
   }
+  const { positionals: named, values } = parseArgs({
+    allowPositionals: true,
+    // The tests of the package refer to all other projects.
+    options: { project: { type: 'string', multiple: true, default: ['tests/package'] } },
+  });
   const steps = { packages, runner, native, pkcs11, javascript, packaged };
-  const named = process.argv.slice(2);
   const unknown = named.find((name) => !Object.hasOwn(steps, name));
   if (unknown)
     throw new SetupError(`Unknown step "${unknown}". Steps: ${Object.keys(steps).join(', ')}.`);
   const lock = await acquireLock();
   for (const [name, work] of Object.entries(steps)) {
-    if (named.length === 0 ? name !== 'packaged' : named.includes(name)) await work();
+    if (named.length === 0 ? name !== 'packaged' : named.includes(name)) await work(values.project);
   }
   lock.close();
 }

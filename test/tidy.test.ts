@@ -17,6 +17,7 @@ type Paths = readonly string[];
 const pureLedger: Paths = [
   'ledger/',
   '!ledger/store/',
+  '!ledger/store-interface.ts',
   '!ledger/bulk/native.ts',
   'base/text.ts',
   'base/big-endian.ts',
@@ -241,7 +242,7 @@ t.test('folders: the top level has only known folders, each with a README', asyn
     .map(({ name }) => name)
     .filter((name) => !['node_modules', 'out', 'release'].includes(name));
   t.strictSame(
-    topLevel.filter((name) => ![...folders, 'docs', 'test'].includes(name)),
+    topLevel.filter((name) => ![...folders, 'docs', 'projects', 'test'].includes(name)),
     [],
   );
   for (const name of [...folders, 'test']) t.ok(existsSync(join(root, name, 'README.md')), name);

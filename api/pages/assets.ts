@@ -22,7 +22,7 @@ let builtAssets: Assets | undefined;
 
 /** Undefined if the dashboard is not built. The files are read at the first request, and kept. */
 export function getAssets(): Assets | undefined {
-  builtAssets ??= readAssets(join(import.meta.dirname, 'assets'));
+  builtAssets ??= readAssets(join(import.meta.dirname, '../../bundles/dashboard'));
   return builtAssets;
 }
 

@@ -11,7 +11,7 @@ import {
 } from '../../ledger/verify/restarts.ts';
 
 /**
- * The flags that a command declares, or the command that a function returns. `tsconfig.json` gives
+ * The flags that a command declares, or the command that a function returns. `projects/options.json` gives
  * commander the types of `@commander-js/extra-typings`, which infer them.
  */
 export type FlagsOf<Declared> = Declared extends (...args: never) => infer Result

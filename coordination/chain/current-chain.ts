@@ -32,7 +32,7 @@ export class ChainReader {
   }
 
   /** Rejects unless enough orderers have the same chain. The signal also ends all reads of the result. */
-  async open(signal = new AbortController().signal): Promise<CurrentChain> {
+  async open(signal: AbortSignal = new AbortController().signal): Promise<CurrentChain> {
     return new CurrentChain(this, await this.light.current(signal), signal);
   }
 }

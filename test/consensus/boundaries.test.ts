@@ -7,7 +7,9 @@ import { frameKinds, logFrameKind } from '../../orderer/encoding/frame-kinds.ts'
 import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
 import { productFolders, sources } from '../support/sources.ts';
 
-const files = sources(productFolders).map(({ path, text }) => {
+// The counter shares no code with an orderer, so it computes its own quorum.
+const folders = productFolders.filter((name) => name !== 'counter');
+const files = sources(folders).map(({ path, text }) => {
   return { path, code: text.replace(/\/\*[\s\S]*?\*\/|\/\/ .*/g, '') };
 });
 

@@ -36,7 +36,7 @@ t.test('bundles: each module that an orderer loads in another thread has one', a
   t.ok(modules.includes('orderer/host/channels/channel-worker.ts'));
   for (const module of modules) {
     const name = module.replaceAll('/', '-').replace(/\.ts$/, '.js');
-    t.ok(readFileSync(join(root, 'out/bundles', name)).length > 0, module);
+    t.ok(readFileSync(join(root, 'out/bundles/orderers', name)).length > 0, module);
   }
 });
 
@@ -47,8 +47,11 @@ t.test('bundles: --version loads no command, and not the code that compiles', as
   const register = `(await import('node:module')).register(${JSON.stringify(toUrl(hooks))});`;
   const { stdout, stderr } = run(root, `--import=${toUrl(register)}`, 'deploy/verbatim.mjs', '-V');
   t.equal(stdout, `${version}\n`);
-  t.match(stderr, '/out/bundles/deploy-cli.js');
-  t.notMatch(stderr, /complete-package|node:(crypto|http|net)|\/bundles\/(?!chunk-|deploy-cli)/);
+  t.match(stderr, '/out/bundles/commands/deploy-cli.js');
+  t.notMatch(
+    stderr,
+    /complete-package|node:(crypto|http|net)|\/bundles\/(?!commands\/(chunk-|deploy-cli))/,
+  );
 });
 
 t.test('bundles: the stack trace of a command names lines of source files', async (t) => {

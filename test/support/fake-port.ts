@@ -104,7 +104,7 @@ export class FakeChannel implements ChannelPort {
   readonly channel = channel;
   /** `abort` stops the channel. */
   readonly stopping = new AbortController();
-  readonly stopped = this.stopping.signal;
+  readonly stopped: AbortSignal = this.stopping.signal;
   readonly administration: Administration = {
     installation: async (challenge) => ({
       id: 1,

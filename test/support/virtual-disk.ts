@@ -4,9 +4,9 @@
  * and a power loss may undo the latest of them.
  */
 import type { Folder, OpenFlags } from '../../base/io/disk.ts';
-import { FileContent, pageBytes, sectorBytes } from '../simulation/file-content.ts';
-import { VirtualFolder } from '../simulation/virtual-folder.ts';
+import { FileContent, pageBytes, sectorBytes } from './file-content.ts';
 import type { SeededRandom } from './seeded-random.ts';
+import { VirtualFolder } from './virtual-folder.ts';
 
 /** What the disk does wrong from now on. The first two faults happen once. */
 export type DiskFault =

@@ -3,8 +3,8 @@
  * `base/io/disk.ts`.
  */
 import type { DiskFile, Folder, OpenFlags } from '../../base/io/disk.ts';
-import type { VirtualDisk } from '../support/virtual-disk.ts';
 import type { FileContent } from './file-content.ts';
+import type { VirtualDisk } from './virtual-disk.ts';
 
 export class VirtualFolder implements Folder {
   readonly path: string;
