@@ -6,8 +6,8 @@
 import { join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
 import { formatAddress } from '../../base/text.ts';
+import type { ChannelOptions } from '../../ledger/config/fabric-genesis.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
-import type { ChannelOptions } from '../../ledger/fabric/config-block.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { type NetworkBase, readNetworkFile } from '../machine/network-file.ts';

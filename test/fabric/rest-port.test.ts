@@ -22,7 +22,7 @@ import { startOrderer } from '../../fabric/orderer.ts';
 import { loadLocalMsp } from '../../fabric/settings/local-msp.ts';
 import { readMspFolder } from '../../fabric/settings/msp-folder.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
-import { createConfigBlock } from '../../ledger/fabric/config-block.ts';
+import { createConfigBlock } from '../../ledger/config/fabric-genesis.ts';
 import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import { TestAuthority } from '../support/fabric/certificates.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { readMspFolder } from '../../../fabric/settings/msp-folder.ts';
 import { parseBlock } from '../../../ledger/block.ts';
-import { type ChannelOptions, createConfigBlock } from '../../../ledger/fabric/config-block.ts';
+import { type ChannelOptions, createConfigBlock } from '../../../ledger/config/fabric-genesis.ts';
 import { fromUtf8, getBytes, getRepeatedBytes, getUint } from '../../../ledger/protobuf.ts';
 import { root } from '../../support/sources.ts';
 

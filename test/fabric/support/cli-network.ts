@@ -18,10 +18,10 @@ import { waitForState } from '../../../cli/supervisor/orderer-state.ts';
 import { DeliverClient } from '../../../fabric/channels/deliver-client.ts';
 import { readMspFolder } from '../../../fabric/settings/msp-folder.ts';
 import { parseBlock } from '../../../ledger/block.ts';
+import { createConfigBlock } from '../../../ledger/config/fabric-genesis.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { verifyBlockSignatures } from '../../../ledger/fabric/block-signatures.ts';
 import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
-import { createConfigBlock } from '../../../ledger/fabric/config-block.ts';
 import { verbatim } from '../../networks/command-line.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 

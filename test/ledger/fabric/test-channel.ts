@@ -1,12 +1,12 @@
 /** Builds channel configs of organisations, with the keys of their members. */
 
+import { createConfigBlock } from '../../../ledger/config/fabric-genesis.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import {
   type FabricConfig,
   fabricConfigOfBlock,
   readFabricConfig,
 } from '../../../ledger/fabric/config.ts';
-import { createConfigBlock } from '../../../ledger/fabric/config-block.ts';
 import {
   type ConfigGroup,
   encodeConfig,

@@ -4,19 +4,23 @@
  */
 
 import { formatAddress } from '../../base/text.ts';
-import { encodeFirstBlock } from '../config/genesis.ts';
+import { blockValidationPolicy } from '../fabric/block-validation.ts';
+import { type ConfigGroup, encodeConfig } from '../fabric/config-tree.ts';
+import { countersOf } from '../fabric/counters-in-force.ts';
+import { metaPolicy, rolePolicy } from '../fabric/encode-policy.ts';
+import { withFastPath } from '../fabric/fast-path-field.ts';
+import {
+  faultModelPolicy,
+  faultModelPolicyName,
+  suitsTypeBft,
+} from '../fabric/fault-model-policy.ts';
+import { capability, newChannelGroup, newGroup } from '../fabric/new-group.ts';
+import { switchPolicy, switchPolicyNames } from '../fabric/switch-policies.ts';
+import type { FabricConsenter } from '../fabric/values.ts';
 import { type FaultModelName, faultModelOf } from '../fault-model.ts';
 import { empty } from '../protobuf.ts';
 import { encodeMessage } from '../protobuf-messages.ts';
-import { blockValidationPolicy } from './block-validation.ts';
-import { type ConfigGroup, encodeConfig } from './config-tree.ts';
-import { countersOf } from './counters-in-force.ts';
-import { metaPolicy, rolePolicy } from './encode-policy.ts';
-import { withFastPath } from './fast-path-field.ts';
-import { faultModelPolicy, faultModelPolicyName, suitsTypeBft } from './fault-model-policy.ts';
-import { capability, newChannelGroup, newGroup } from './new-group.ts';
-import { switchPolicy, switchPolicyNames } from './switch-policies.ts';
-import type { FabricConsenter } from './values.ts';
+import { encodeFirstBlock } from './genesis.ts';
 
 export type Address = { readonly host: string; readonly port: number };
 
