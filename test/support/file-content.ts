@@ -38,7 +38,7 @@ export class FileContent {
     for (let page = first; page < last; page++) this.unreadablePages.delete(page);
     // The system reads a page before it changes a part of it.
     this.#checkReadable(offset, end);
-    if (end > this.cached.length) this.cached = resize(this.cached, end);
+    if (end > this.cached.length) this.cached = grow(this.cached, end);
     this.cached.set(bytes, offset);
     for (let sector = Math.floor(offset / sectorBytes); sector * sectorBytes < end; sector++)
       this.dirtySectors.add(sector);
@@ -57,7 +57,7 @@ export class FileContent {
       if (shouldPersist(sector)) offsets.push(offset);
     }
     const end = Math.min(this.cached.length, Math.max(0, ...offsets) + sectorBytes);
-    if (offsets.length > 0 && end > this.durable.length) this.durable = resize(this.durable, end);
+    if (offsets.length > 0 && end > this.durable.length) this.durable = grow(this.durable, end);
     for (const at of offsets) this.cached.copy(this.durable, at, at, at + sectorBytes);
   }
 
@@ -75,4 +75,18 @@ export class FileContent {
 /** The same bytes, padded with zeros. */
 function resize(bytes: Buffer, length: number): Buffer {
   return bytes.length === length ? bytes : Buffer.concat([bytes], length);
+}
+
+/** The memory that `grow` has allocated. Each belongs to one version of one file. */
+const grownMemory = new WeakSet<ArrayBufferLike>();
+
+/** As `resize`, but leaves room behind the bytes, so that appending to a file takes linear time. */
+function grow(bytes: Buffer, length: number): Buffer {
+  if (grownMemory.has(bytes.buffer) && length <= bytes.buffer.byteLength)
+    return Buffer.from(bytes.buffer, 0, length).fill(0, bytes.length);
+  const memory = new ArrayBuffer(2 * length);
+  grownMemory.add(memory);
+  const grown = Buffer.from(memory, 0, length);
+  grown.set(bytes);
+  return grown;
 }
