@@ -6,7 +6,7 @@
  * The compiled file of an executable is kept as `<name>.unbundled.js`, and its path gets an import of
  * the bundle. All other compiled modules stay, for the library, the tests and the benchmarks.
  */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
@@ -36,25 +36,32 @@ const threadModuleUrl = /new URL\('(\.[\w./-]+\.js)', import\.meta\.url\)/g;
 const bundleNameOf = (module) => module.replace(/\.js$/, '').replaceAll('/', '-');
 const unbundledOf = (file) => file.replace(/\.js$/, '.unbundled.js');
 
-/** The modules that the compiler has written to these folders of `out`, wherever `useBundle` has put them. */
+/** Where the compiled text of a module is. The compiler may have replaced the import of a bundle by a newer module. */
+const moduleFileOf = (file) =>
+  existsSync(unbundledOf(file)) &&
+  existsSync(file) &&
+  readFileSync(file, 'utf8').startsWith("import '../bundles/")
+    ? unbundledOf(file)
+    : file;
+
+/** The modules that the compiler has written to these folders of `out`. */
 export async function listModules(out, folders) {
   const files = (await Promise.all(folders.map((name) => listFiles(join(out, name))))).flat();
-  const all = new Set(files);
-  return files
-    .filter((file) => file.endsWith('.js') && !file.endsWith('.unbundled.js'))
-    .map((file) => (all.has(unbundledOf(file)) ? unbundledOf(file) : file));
+  return files.filter((file) => /(?<!\.unbundled)\.js$/.test(file)).map(moduleFileOf);
 }
 
 /** Lets the executables load the single modules again, so that none runs a bundle of earlier code. */
 export async function leaveBundles(out) {
-  for (const file of executables.map((module) => join(out, module)))
-    if (existsSync(unbundledOf(file))) await rename(unbundledOf(file), file);
+  for (const file of executables.map((module) => join(out, module))) {
+    if (moduleFileOf(file) !== file) await rename(unbundledOf(file), file);
+    await rm(unbundledOf(file), { force: true });
+  }
 }
 
 export async function useBundle(out, name) {
   for (const module of bundles[name].executables) {
     const file = join(out, module);
-    if (existsSync(unbundledOf(file))) continue;
+    if (moduleFileOf(file) !== file) continue;
     await rename(file, unbundledOf(file));
     await writeFile(file, `import '../bundles/${name}/${bundleNameOf(module)}.js';\n`);
   }
@@ -86,7 +93,7 @@ function bundle(out, folder, modules, threadModules) {
   // Loaded here, because this file is imported before the packages are installed.
   const { build } = createRequire(import.meta.url)('esbuild');
   const load = async ({ path }) => {
-    const code = await readFile(existsSync(unbundledOf(path)) ? unbundledOf(path) : path, 'utf8');
+    const code = await readFile(moduleFileOf(path), 'utf8');
     return { contents: relocate(relative(out, path), code, threadModules) };
   };
   return build({

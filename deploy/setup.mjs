@@ -75,21 +75,32 @@ async function step(title, work) {
 }
 
 /**
- * Runs `work` unless the inputs and results are the same as after its last run, and tells it whether the results
- * are. `work` returns a warning if it has not succeeded. Then this returns false, and the step is repeated next time.
+ * Runs `work` unless the inputs and results are the same as after its last run, and it has made these `targets` from
+ * them. `work` learns whether the results are the same, and returns a warning if it does not succeed. Then this
+ * function returns false, and the step is repeated the next time.
  */
-async function runIfChanged(name, title, { inputs, results, settings = [] }, work) {
-  const stamp = join(stampFolder, name);
-  const [lastInputs, lastResults] = (await readFile(stamp, 'utf8').catch(() => '')).split(' ');
+async function runIfChanged(
+  name,
+  title,
+  { inputs, results, settings = [], targets = [name] },
+  work,
+) {
+  const file = join(stampFolder, `${name}.json`);
+  const last = await readFile(file, 'utf8')
+    .then(JSON.parse)
+    .catch(() => ({}));
   // Taken before the work, so that a source that changes meanwhile is built again the next time.
   const inputsHash = hashFiles(await inputs(), ...settings);
-  const areResultsIntact = hashFiles(await results()) === lastResults;
-  if (inputsHash === lastInputs && areResultsIntact) return true;
+  const areResultsIntact = hashFiles(await results()) === last.resultsHash;
+  const made = areResultsIntact && inputsHash === last.inputsHash ? last.made : [];
+  if (targets.every((target) => made.includes(target))) return true;
   let warning;
   await step(title, async () => {
     warning = await work(areResultsIntact);
+    if (warning === undefined) made.push(...targets);
+    const resultsHash = hashFiles(await results());
     await mkdir(stampFolder, { recursive: true });
-    await writeFile(stamp, `${warning ? 'failed' : inputsHash} ${hashFiles(await results())}`);
+    await writeFile(file, JSON.stringify({ inputsHash, resultsHash, made }));
     return warning;
   });
   return warning === undefined;
@@ -257,7 +268,7 @@ async function javascript(names) {
   const unknown = names.find((name) => !existsSync(fileOf(name)));
   if (unknown) throw new SetupError(`There is no project "${unknown}" in projects/.`);
   const projects = withReferences(names.map(fileOf));
-  const isCompiled = await compile(names.map(fileOf), projects);
+  const isCompiled = await compile([...projects]);
   if (!projects.has(fileOf('package'))) return;
   if (isCompiled) {
     const types = join(root, 'package/index.d.ts');
@@ -268,13 +279,14 @@ async function javascript(names) {
 }
 
 /** The compiler itself finds out which files depend on a change. It does not notice changes of its results. */
-function compile(chosen, projects) {
+function compile(projects) {
   const inputs = async () => [
-    join(root, 'projects/options.json'),
-    ...projects,
+    join(root, 'package-lock.json'),
+    ...(await listSources(['projects'], /(?<!ceilings)\.json$/)),
     ...(await listSources([...compiledFolders, 'dashboard'], /(?<!\.d)\.ts$/)),
   ];
   const results = () => listModules(out, compiledFolders);
+  const targets = projects.map((file) => relative(root, file));
   const build = async (areResultsIntact) => {
     await leaveBundles(out);
     for (const file of await results()) {
@@ -282,14 +294,14 @@ function compile(chosen, projects) {
       for (const each of [file, `${file}.map`]) await rm(each, { force: true });
     }
     if (!areResultsIntact) await rm(join(out, 'projects'), { recursive: true, force: true });
-    const result = await run(join(modules, '.bin/tsc'), ['--build', ...chosen]);
+    const result = await run(join(modules, '.bin/tsc'), ['--build', ...projects]);
     writeReleasedModules(out);
     if (result.code === 0) return;
     // JavaScript is written in spite of type errors. `npm run check` fails on them.
     if (/: error TS\d+: /.test(result.output)) return `${result.output.trimEnd()}\n`;
     throw toSetupError('tsc', result);
   };
-  return runIfChanged('javascript', 'Compiling TypeScript', { inputs, results }, build);
+  return runIfChanged('javascript', 'Compiling TypeScript', { inputs, results, targets }, build);
 }
 
 async function bundle(name) {
