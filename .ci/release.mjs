@@ -31,8 +31,6 @@ const chartFolder = 'deploy/helm/verbatim';
 const releaseFolder = join(root, 'release');
 /** The work of a run. It is beside `release/`, because a rename cannot cross file systems. */
 const scratchFolder = join(root, '.release');
-/** `.ci/run all` itself renews these hashes, and they are no part of a release. */
-const withoutHashes = ['--', '.', ':!.ci/passed'];
 const namedFilesMax = 5;
 
 /** Runs a command, and returns its standard output. Throws if it fails. */
@@ -56,7 +54,7 @@ function nameFiles(files) {
 // Each of the following checks returns its objections, as sentences with cause and remedy.
 
 function checkCommitted() {
-  const status = outputOf('git', ['status', '--porcelain', '--untracked-files', ...withoutHashes]);
+  const status = outputOf('git', ['status', '--porcelain', '--untracked-files']);
   const files = linesOf(status).map((line) => line.slice(3));
   return files.length === 0
     ? []
@@ -70,7 +68,7 @@ function checkTested(commit) {
     /^[0-9a-f]{40,64}$/.test(tree) &&
     spawnSync('git', ['cat-file', '-e', tree], { cwd: root }).status === 0;
   if (!isKnown) return [`\`.ci/run all\` has not passed in this checkout. ${remedy}`];
-  const files = linesOf(outputOf('git', ['diff', '--name-only', tree, commit, ...withoutHashes]));
+  const files = linesOf(outputOf('git', ['diff', '--name-only', tree, commit]));
   return files.length === 0
     ? []
     : [`\`.ci/run all\` passed for a tree that differs in ${nameFiles(files)}. ${remedy}`];

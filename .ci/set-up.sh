@@ -28,7 +28,7 @@ set_up() {
   command -v c++ >/dev/null || command -v clang++ >/dev/null || packages+=(g++)
   # The addon has the provider `verbs` only if it is built with these headers.
   packages+=(libibverbs-dev librdmacm-dev)
-  if runs promises core cluster features operations consortium deployment manual bench package mutants; then
+  if runs test promises files package mutants; then
     # Network namespaces, and disks that lose power.
     packages+=(iproute2 xfsprogs)
     # ZooKeeper as the reference of the coordination service, and its clients. The package `zookeeper`
@@ -44,7 +44,7 @@ set_up() {
     packages+=(golang-go golang-golang-x-mod-dev)
   fi
   # The budget of a decision counts system calls.
-  if runs cluster; then packages+=(strace); fi
+  if runs budget; then packages+=(strace); fi
   # The package has addons for both processors.
   if runs package && [ "$(uname -m)" = aarch64 ]; then
     packages+=(g++-x86-64-linux-gnu)
@@ -52,7 +52,7 @@ set_up() {
     packages+=(g++-aarch64-linux-gnu)
   fi
   if runs verbs; then packages+=(iproute2 qemu-system-x86 busybox-static cpio kmod ibverbs-providers); fi
-  if runs built; then packages+=(buildah debootstrap iproute2 bubblewrap curl); fi
+  if runs files; then packages+=(buildah debootstrap iproute2 bubblewrap curl); fi
   # libFuzzer: some distributions have it in a package of its own, others in clang's.
   if runs native && command -v clang++ >/dev/null; then
     packages+=("libclang-rt-$(clang++ -dumpversion | cut -d. -f1)-dev")
@@ -61,10 +61,10 @@ set_up() {
   fi
   # Debian 12 lacks Helm, a current Compose, the servers of Kubernetes and actionlint. Without them, their tests are skipped.
   local tools=()
-  if runs package && ! has actionlint; then tools+=(actionlint); fi
-  if runs deployment package built && ! has helm; then tools+=(kubernetes-helm); fi
-  if runs deployment && ! has docker-compose; then tools+=(docker-compose); fi
-  if runs built && ! has kube-apiserver kube-controller-manager kubectl etcd; then
+  if runs promises && ! has actionlint; then tools+=(actionlint); fi
+  if runs promises files package && ! has helm; then tools+=(kubernetes-helm); fi
+  if runs files && ! has docker-compose; then tools+=(docker-compose); fi
+  if runs files && ! has kube-apiserver kube-controller-manager kubectl etcd; then
     tools+=(kubernetes-server kubernetes-client etcd)
   fi
   if [ ${#tools[@]} != 0 ] && has micromamba; then

@@ -1,4 +1,4 @@
-# Runs `.ci/run` for each change. It installs what it needs, and decides which parts run.
+# Runs `.ci/run` for each change. It installs what it needs.
 name: CI
 
 on:

@@ -13,9 +13,7 @@ export function listProjectFiles(): string[] {
 }
 
 /** The runner is the real one. Its two parts print what the variables `SECOND` and `COUNTS` say. */
-const smallParts = `constant_parts=(first) other_parts=(second)
-declare -A triggers_of=([second]=package.json)
-list_triggers() { printf 'package.json\\0'; }
+const smallParts = `first_parts=() main_lane=(first) side_lane=(second) last_parts=() usual_parts=(first)
 part_first() { tests first printf "\${COUNTS:-1 passed, 0 failed}\\n"; }
 part_second() { step second eval "\${SECOND:-true}"; }
 `;

@@ -17,7 +17,7 @@ t.test('ci: `all` records the tree in a file that git ignores', async (t) => {
   });
   const tree = checkout.run('git rev-parse HEAD^{tree}').stdout;
   t.equal(readFileSync(recordOf(checkout), 'utf8'), tree);
-  t.equal(checkout.run('git status --porcelain').stdout, '?? .ci/passed/\n');
+  t.equal(checkout.run('git status --porcelain').stdout, '');
 });
 
 t.test('ci: any other run records no tree', async (t) => {
@@ -34,7 +34,8 @@ t.test('ci: `all` withdraws the record unless everything has passed', async (t) 
     [{ SECOND: 'false' }, '1 tests failed'],
     [{ COUNTS: '1 skipped\\n1 passed, 0 failed' }, '1 were skipped'],
     [{ SECOND: 'echo >>package.json' }, 'files have changed during the run'],
-    [{ SECOND: 'kill $$' }, '== second'],
+    [{ SECOND: 'kill $$' }, 'set-up'],
+    [{ SECOND: 'kill $BASHPID' }, '1 tests failed'],
   ] as const;
   for (const [variables, cause] of cases) {
     checkout.run('.ci/run all');
@@ -44,11 +45,9 @@ t.test('ci: `all` withdraws the record unless everything has passed', async (t) 
   }
 });
 
-t.test('ci: a part that has passed runs again when a trigger has changed', async (t) => {
+t.test('ci: runs the usual parts, and counts the failures of both lanes', async (t) => {
   const checkout = await start(t);
-  const runsSecond = (SECOND: string) =>
-    checkout.run('.ci/run', { SECOND }).stdout.includes('== second');
-  t.strictSame(['false', 'true', 'true'].map(runsSecond), [true, true, false]);
-  checkout.write('package.json', '{}');
-  t.ok(runsSecond('true'));
+  const failing = { SECOND: 'false', COUNTS: '3 passed, 2 failed' };
+  t.match(checkout.run('.ci/run', failing), { status: 1, stdout: /\n3 passed, 2 failed\n$/ });
+  t.match(checkout.run('.ci/run all', failing), { status: 1, stdout: /\n3 passed, 3 failed\n$/ });
 });

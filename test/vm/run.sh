@@ -14,8 +14,12 @@ cache=${VERBATIM_GUEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/verbatim-guest}
 exchange=$(mktemp -d)
 trap 'rm -rf "$exchange"' EXIT
 # The current folder is copied to a disk image: its many small files would take 100 ms each over 9p.
-truncate -s $(($(du -sm . | cut -f1) * 5 / 4 + 64))M "$exchange/here"
-mke2fs -q -t ext4 -O ^has_journal -d . "$exchange/here"
+# Tests that run on the host meanwhile change .tap/.
+mkdir "$exchange/files"
+tar -c --exclude=./.tap --exclude=./.git . | tar -x -C "$exchange/files"
+truncate -s $(($(du -sm "$exchange/files" | cut -f1) * 5 / 4 + 64))M "$exchange/here"
+mke2fs -q -t ext4 -O ^has_journal -d "$exchange/files" "$exchange/here"
+rm -rf "$exchange/files"
 {
   cat <<'BEGIN'
 ip link set lo up
