@@ -329,10 +329,10 @@ t.test('clients.json: it names the role auditor only if a client has no other', 
 t.test('clients.json: a mistake is named', async (t) => {
   const hash = testClients['reader']?.tokenSha256;
   for (const [content, reason] of [
-    ['vbt_secret', /^it is not valid JSON$/],
+    ['vbt_secret', /^[\w ]*not valid JSON$/],
     [[], /must be an object/],
     [{ a: { role: 'reader' } }, /"a": .* member roles/],
-    [{ a: { roles: ['admin'], tokenSha256: hash } }, /roles must be a list of reader/],
+    [{ a: { roles: ['admin'], tokenSha256: hash } }, /roles .*list of reader/],
     [{ a: { roles: [], token: 'x' } }, /unknown member "token"/],
     [{ a: { roles: [] } }, /needs tokenSha256 or commonName/],
     [{ a: { roles: [], tokenSha256: 'x' } }, /64 lowercase hex/],

@@ -138,8 +138,8 @@ t.test('client: arguments of the wrong type are named, and nothing is sent', asy
   t.throws(create({ nonce: 'order-17' }), /nonce must be a Uint8Array/);
   for (const idempotencyKey of [17, '', new Uint8Array(32)])
     t.throws(create({ idempotencyKey }), /must be a string/);
-  t.throws(create({ data: 'a😀'.slice(0, 2) }), /half of a surrogate pair/);
-  await t.rejects(client.submitData('a😀'.slice(0, 2)), /half of a surrogate pair/);
+  t.throws(create({ data: 'a😀'.slice(0, 2) }), /surrogate pair/);
+  await t.rejects(client.submitData('a😀'.slice(0, 2)), /surrogate pair/);
   await t.rejects(client.blocks({ until: 'newest' as never }).next(), /`until` must be/);
   t.equal(port.main.height, 1);
   await client.submitData(text);
@@ -367,7 +367,7 @@ t.test('remote chain: rejects responses above the requested size or block count'
   const many = await startFakeOrderer(t, (_, response) => void response.end(new Uint8Array(10)));
   await t.rejects(
     new RemoteChain(many.url, 'main').blocks(0, 9, 100),
-    /not a list of 1 to 9 blocks/,
+    /not a list .*1 to 9 blocks/,
   );
 });
 

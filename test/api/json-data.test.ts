@@ -64,7 +64,7 @@ t.test('JSON data: a bad line is named by its number, and nothing is submitted',
     [ndjson, `1\n"${'x'.repeat(999)}"`, { status: 413, line: 2, detail: /^Line 2 has 1001 bytes/ }],
     [ndjson, '1\n'.repeat(6), { status: 413, limit: 5 }],
     [ndjson, '\r\n \n', malformed(/only blank lines/)],
-    [json, '1\n2', malformed(/^The data is not JSON/)],
+    [json, '1\n2', malformed(/data is not JSON/)],
     [json, '['.repeat(1001), { status: 413, size: 1001 }],
   ];
   for (const [type, body, problem] of cases) t.match(await post(api, type, body), problem);

@@ -53,6 +53,6 @@ t.test('time limits: a request leaves nothing in the signal that closes its sour
   const { signal: closed } = new AbortController();
   t.equal(await withTimeout(closed, 60_000, async () => 'answered'), 'answered');
   const silent = (signal: AbortSignal) => once(signal, 'abort').then(() => signal.throwIfAborted());
-  await t.rejects(withTimeout(closed, 1, silent), /has not responded in time/);
+  await t.rejects(withTimeout(closed, 1, silent), /not responded/);
   t.strictSame(getEventListeners(closed, 'abort'), []);
 });

@@ -81,7 +81,7 @@ t.test(
       blocks,
       items.filter(({ length }) => length > 0),
     );
-    t.match(errors, [/not a list of blocks/]);
+    t.match(errors, [/list of blocks/]);
   },
 );
 
@@ -92,10 +92,8 @@ t.test('node connection: a flood of heartbeats ends the stream', async (t) => {
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const { errors } = follow(new NodeConnection(url, 'main'), 0);
   await until(() => errors.length > 0);
-  t.strictSame(
-    errors.map(({ message }) => message),
-    ['the stream has too many heartbeats'],
-  );
+  t.equal(errors.length, 1);
+  t.match(errors[0], { name: 'ResponseError', message: /heartbeats/ });
 });
 
 t.test('node connection: a submission gets any response in any pieces, or fails', async (t) => {

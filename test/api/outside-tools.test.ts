@@ -91,7 +91,7 @@ t.test('witness request: it has the consistency proof of RFC 6962', async (t) =>
   const client = clientOf(chain, (await serveLog(t, chain)).urls);
   for (const oldSize of [0, 1, 2, 3, 6, 7, 128, 255, 256, 257, 288, 300, 301])
     checkRequest(t, await client.witnessRequest(oldSize), oldSize, chain);
-  await t.rejects(client.witnessRequest(302), /has 302 entries, and the log only 301/);
+  await t.rejects(client.witnessRequest(302), { name: 'RangeError', message: /302 entries.* 301/ });
   for (const invalid of [-1, 0.5]) await t.rejects(client.witnessRequest(invalid), TypeError);
 });
 

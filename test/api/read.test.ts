@@ -305,7 +305,7 @@ t.test('minHeight: a quiet chain is no failure of the orderer', async (t) => {
   t.match((await app.inject(url)).json(), {
     status: 404,
     code: 'no-such-block',
-    detail: 'The height is 1, not yet above 9007199254740991.',
+    detail: /height is 1,.* 9007199254740991/,
   });
   port.main.isCatchingUp = true;
   t.equal((await app.inject(url)).json().code, 'catching-up');

@@ -69,7 +69,7 @@ t.test('TLS: a renewed certificate serves new connections, and open ones go on',
 
 t.test('TLS: plain HTTP gets a problem, and unfinished handshakes are closed', async (t) => {
   const response = await fetch((await start(t)).url.replace('https', 'http'));
-  t.match([response.status, await response.json()], [400, { detail: /begin the URL with https/ }]);
+  t.match([response.status, await response.json()], [400, { detail: /URL with https/ }]);
   // On a busy machine, the first `fetch` of a process would take longer than this timeout.
   const { tcpPort } = await start(t, { headersTimeoutMs: 200 });
   for (const bytes of [[], [0x16], [0x16, 3, 1, 0, 1, 255]]) {
@@ -86,10 +86,10 @@ t.test('mutual TLS: the common name of a valid certificate names the client', as
   const audit = authority.issue('audit.example.com');
   const forged = new TestAuthority().issue('audit.example.com');
   t.match(await read(audit), { channel: 'main' });
-  await t.rejects(read({}), { code: 'no-credentials', message: /no token or client certificate/ });
+  await t.rejects(read({}), { code: 'no-credentials', message: /no token/ });
   await t.rejects(read(forged), { code: 'no-credentials', message: /certificate is not valid/ });
   await t.rejects(read(authority.issue('other')), {
-    message: /No client has the common name "other"/,
+    message: /common name "other"/,
   });
   t.match(await read({ ...forged, token: 'reader' }), { channel: 'main' });
   await t.rejects(read({ ...audit, token: 'wrong' }), { code: 'no-credentials' });

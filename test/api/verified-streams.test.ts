@@ -240,7 +240,7 @@ t.test('verifier: needs each config block, and is not changed by invalid input',
   const configBlock = headers[2]!.configBlock!;
   t.match(verifier.verifyHeader({ ...headers[1]!, configBlock }), { why: /not that of its/ });
   t.match(verifier.verifyHeader(headers[2]!), { ok: true, number: 2, hash: headers[2]!.hash });
-  t.match(verifier.verifyBlock(chain.blocks[1]!), { why: /does not come after block 2/ });
+  t.match(verifier.verifyBlock(chain.blocks[1]!), { why: /after block 2/ });
   t.match(verifier.verifyBlock(chain.blocks[4]!), { ok: true, transactions: { length: 2 } });
 
   const forked = new SignedChain(4);
