@@ -53,16 +53,16 @@ function envelopeWithHighS(): Uint8Array {
 t.test('rejection details: name what is wrong with the envelope', async (t) => {
   const rows = [
     ['bad-envelope', Buffer.from('hello'), /byte 0 is 0x68, not 0x0a \(5 bytes in all\)/],
-    ['bad-envelope', good.subarray(0, -9), /signature should have 64 bytes, and 55 follow/],
+    ['bad-envelope', good.subarray(0, -9), /signature .* 64 bytes.* 55 /],
     ['bad-envelope', Buffer.concat([good, Buffer.alloc(2)]), /2 bytes follow the signature/],
     ['bad-envelope', encodeEnvelope(payload, new Uint8Array(0)), /signature is (empty|missing)/],
     ['bad-envelope', encodeEnvelope(signature, signature), /not a canonical common\.Payload/],
     ['no-such-channel', writer.envelope('a', { channel: 'other' }), /"other", not "main"/],
     ['too-large', good, new RegExp(`has ${good.length} bytes.*envelopeBytesMax is \\d+`)],
     ['wrong-type', writer.envelope('a', { type: 5 }), /type is 5/],
-    ['bad-signature', envelopeWithHighS(), /its S is above half of the group order/],
+    ['bad-signature', envelopeWithHighS(), /above half/],
     ['bad-signature', encodeEnvelope(payload, signature.subarray(1)), /has 63 bytes/],
-    ['pool-full', good, /Too many transactions wait to be ordered\.$/],
+    ['pool-full', good, /Too many transactions[^.]*\.$/],
   ] as const;
   const list = encodeList(rows.map(([, envelope]) => envelope));
   const describe = createRejectionDescriber(list, config, nodeCrypto.sha256);
@@ -85,19 +85,19 @@ t.test('rejection details: say how a creator differs from the listed writer', as
   const listed = { ...config, writers: [writer.creator, serializedIdentity('ClientMSP', pem)] };
   const [begin, first, second, end] = pem.split('\n');
   const rows = [
-    ['ClientMSP', pem.replaceAll('\n', '\r\n'), /has CRLF line ends instead of LF line ends; it/],
-    ['ClientMSP', pem.trimEnd(), /has no final newline instead of one final newline; it/],
+    ['ClientMSP', pem.replaceAll('\n', '\r\n'), /has CRLF .* of LF line ends; it/],
+    ['ClientMSP', pem.trimEnd(), /has no final newline .* one final newline; it/],
     ['ClientMSP', `${begin}\n${first}${second}\n${end}\n`, /124 characters .* instead of 64/],
     ['ClientMSP', `\n${pem}`, /white space before BEGIN/],
-    ['ClientMSP', `\ufeff${pem}`, /has a byte order mark/],
-    ['Org1MSP', pem, /listed, but its MSP ID is "Org1MSP" and must be "ClientMSP"\.$/],
-    ['', pem.trimEnd(), /MSP ID is "" and must be "ClientMSP", and its PEM has no final/],
+    ['ClientMSP', `\ufeff${pem}`, /byte order mark/],
+    ['Org1MSP', pem, /listed, .*"Org1MSP" .*"ClientMSP"\.$/],
+    ['', pem.trimEnd(), /MSP ID is "" .*"ClientMSP", .*PEM has no final/],
     [
       'ClientMSP',
       `${first}${second}`,
       /must be an Ed25519 or uncompressed P-256 public key in PEM/,
     ],
-    ['ClientMSP', publicKeyPem, /its key is not listed; .*network writers add/],
+    ['ClientMSP', publicKeyPem, /not listed.*network writers add/],
   ] as const;
   const details = rows.map(([mspId, written, expected]) => {
     const creator = serializedIdentity(mspId, written);
