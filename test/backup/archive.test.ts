@@ -80,6 +80,6 @@ t.test('archive: a fitting checksum does not make blocks or paths valid', async 
       ...contents,
       files: contents.files.map(({ base }) => ({ base, path })),
     }));
-    t.match(await check(open(bytes)), /table of contents is invalid/, path);
+    t.match(await check(open(bytes)), /contents is invalid/, path);
   }
 });

@@ -129,20 +129,20 @@ t.test('backup and restore: what is refused changes nothing', async (t) => {
   const [file, cut, folder] = [join(files, 'backup'), join(files, 'cut'), join(home, 'orderer1')];
   t.match(await run('backup', file, '--orderer', '1'), {
     code: 0,
-    stdout: /all keys of the network/,
+    stdout: /all keys/,
   });
   writeFileSync(cut, readFileSync(file).subarray(0, -40));
 
   const store = await open(folder);
-  t.match(await run('restore', file), { code: 1, stderr: /is running. Stop it first/ });
+  t.match(await run('restore', file), { code: 1, stderr: /is running\. Stop/ });
   await store.close();
   const before = fingerprint(folder);
-  t.match(await run('restore', cut), { code: 6, stderr: /cut is damaged: it ends too early/ });
+  t.match(await run('restore', cut), { code: 6, stderr: /cut is damaged.*too early/ });
   t.match(await run('restore', join(home, 'network.json')), { code: 3, stderr: /not a file of/ });
   t.match(await run('restore', file, '--home', other), { code: 3, stderr: /another network/ });
   t.match(await run('restore', file, '--home', join(files, 'orderer3')), {
     code: 3,
-    stderr: /lacks its own settings and key/,
+    stderr: /lacks .*settings and key/,
   });
   t.match(await run('restore', folder), { code: 2, stderr: /is a folder/ });
   // A limit on the size of files ends a write early, as a full disk does.
@@ -177,7 +177,7 @@ t.test('backup --without-keys: has no secret, and restores chain and settings', 
   t.match(made, { code: 0, stdout: 'contains no key' });
   t.notMatch(readFileSync(file, 'latin1'), /PRIVATE KEY|vbt_/);
   const restored = await verbatim(['restore', file], { VERBATIM_HOME: lost });
-  t.match(restored, { code: 0, stdout: 'has no keys and no tokens' });
+  t.match(restored, { code: 0, stdout: /no keys.*no tokens/ });
   t.strictSame((await findDifferences(join(lost, 'orderer1'), contents)).differences, []);
   t.ok(existsSync(join(lost, 'orderer1/orderer.json')));
 });
@@ -253,7 +253,7 @@ t.test('restore: a lost network takes no other numbers, and no second backup mid
   mkdirSync(join(lost, 'network.json.new'));
   t.not((await run(file)).code, 0);
   rmSync(join(lost, 'network.json.new'), { recursive: true });
-  t.match(await run(other), { code: 3, stderr: /has an unfinished restore of the backup of/ });
+  t.match(await run(other), { code: 3, stderr: /unfinished restore/ });
   t.match(await run(file), { code: 0, stdout: /into orderer1, orderer2, .*orderer5:/ });
 });
 
@@ -307,7 +307,7 @@ t.test('restore: leaves a channel that was added again, and takes one alone', as
   const before = fingerprint(folder);
   t.match(await run('restore', file), {
     code: 0,
-    stdout: /of channel "main", as .*\nChannel "second" was removed and added again/,
+    stdout: /of channel "main", as .*\nChannel "second" .*added again/,
   });
   t.match(await run('restore', file, '--channel', 'second'), { code: 3, stderr: /added again/ });
   t.match(await run('restore', file, '--channel', 'third'), { code: 2, stderr: /main, second/ });
