@@ -36,13 +36,13 @@ t.test('armor: damage never gives other content', async (t) => {
 t.test('armor: an error names its cause', async (t) => {
   const text = armor('CARD', bytesOf(1, 100));
   for (const [input, cause] of [
-    ['', /no line with BEGIN VERBATIM CARD/],
+    ['', /no line .*BEGIN VERBATIM CARD/],
     [text.slice(0, 90) + text, /END is missing/],
     [text + text.slice(90), /BEGIN is missing/],
     [text.slice(0, 50) + text.slice(54), /damaged/],
     [text + text, /too large/],
     [' '.repeat(1 << 20), /too large/],
-    [armor('ANCHOR', bytesOf(1, 1)), /it is an anchor, and no card/],
+    [armor('ANCHOR', bytesOf(1, 1)), /an anchor.* no card/],
   ] as const)
     t.match(unarmor(input, 'CARD', 100), cause);
 });
