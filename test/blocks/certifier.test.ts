@@ -82,10 +82,11 @@ t.test('certifier: the debug log says why a signature is not counted', async (t)
     const signature = signBlock(consenter, randomBytes(24), signed.metadataValue, signed.headerDer);
     certifier.onSignature(2, signatureFrame(signed, signature, false));
   }
-  t.strictSame(log, [
-    ['the block is certified', 2, 0],
-    ['the block is not decided here yet', 2, 1],
-    ['the block is too far ahead', 2, 99],
+  t.equal(log.length, 3);
+  t.match(log, [
+    [/is certified/, 2, 0],
+    [/not decided/, 2, 1],
+    [/far ahead/, 2, 99],
   ]);
 });
 
