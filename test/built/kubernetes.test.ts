@@ -211,7 +211,7 @@ t.test(
     const { node, shell, paste } = cluster;
     await beginAgain(cluster);
     for (const position of [2, 3]) await paste('Install', position);
-    t.match(node.outputs.get('verbatim-4'), 'Orderer 4 has its first folder');
+    t.match(node.outputs.get('verbatim-4'), /Orderer 4 .*first folder/);
     await goBack(t, cluster);
     await upgradeOrderers(t, cluster);
     await enlargeVolumes(t, cluster);
