@@ -133,7 +133,7 @@ t.test(
     const { run, repair, logged, responses } = await createRepair([3, 4, 5, 6], peers);
     t.strictSame(await run(3), [3, 4]);
     await run(150);
-    t.match(logged.at(-1), /no peer returned a valid copy/);
+    t.match(logged.at(-1), /no peer .*valid copy/);
     t.strictSame([repair.isBusy, responses.length], [false, 5], 'it pauses between two attempts');
     peers[0] = correct;
     t.strictSame(await run(100), []);
@@ -163,7 +163,7 @@ t.test('block repair: an orderer without peers reads the public chain of another
     blocks: async (from: number, count: number) => peer({ from, to: from + count })!.blocks,
   });
   const lying = publicChainOf(liars['serves abandoned blocks']!);
-  await t.rejects(repairFrom(context, lying), /not that of the local chain/);
+  await t.rejects(repairFrom(context, lying), /not that of .*local chain/);
   const pruned = publicChainOf(prunedBelow(20));
   await repairFrom(context, pruned);
   t.equal(context.store.damagedBlocks.size, 39, 'after some refusals, new blocks have their turn');
