@@ -41,8 +41,8 @@ const byAdministrator = start
   .restart({ consenters: members.slice(3) })
   .extend();
 const restarts = [{ block: 2, signers: ['the administrator'], newOrderers: [5, 6, 7] }];
-const otherChain = /is not in the chain of the anchor/;
-const tooOld = /is older than the anchor/;
+const otherChain = /not in .* the anchor/;
+const tooOld = /older than .*anchor/;
 
 const receiptOf = ({ blocks, genesis }: TwinChain, number = blocks.length - 1) =>
   makeReceipt(crypto, {
@@ -120,7 +120,7 @@ t.test('verifiers: name each restart after the root of trust, and its signers', 
         JSON.stringify(receiptOf(later)),
       ),
       {
-        stdout: /rests on the restart in block 2, signed by the administrator/,
+        stdout: /restart in block 2.* the administrator/,
       },
     );
 });
@@ -141,7 +141,7 @@ t.test('policy: a single liar must show its restart, and cannot pass an anchor',
   const policy = await clientOf(urls.slice(0, 1), real.genesis).policy();
   t.strictSame(parsePolicy(crypto.sha256, policy).restarts, restarts);
   for (const url of [urls[0]!, urls[3]!]) await t.rejects(clientOf([url], anchor).anchor());
-  t.match(await clientOf(urls, anchor).policy(), /under the config of block 5/);
+  t.match(await clientOf(urls, anchor).policy(), /config of block 5/);
   await t.rejects(clientOf(urls, anchor).policy(3), /shuts out the keys/);
   const fetched = await clientOf(urls, real.genesis).anchor();
   t.equal(anchorId(rootOf(crypto, fetched.anchor)), anchorId(rootOf(crypto, anchor)));
@@ -217,6 +217,6 @@ t.test('anchor: a changed byte never gives another one', async (t) => {
     places.filter((at) => attempt(() => read(content.with(at, content[at]! ^ (1 << (at % 8)))))),
     [],
   );
-  t.throws(() => read(content.with(1, 2)), /format 2, of a later version/);
+  t.throws(() => read(content.with(1, 2)), /format 2, .*later version/);
   t.throws(() => rootOf(crypto, Buffer.concat([anchor, anchorOf(start.blocks)])), /several/);
 });

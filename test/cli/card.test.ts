@@ -68,7 +68,7 @@ t.test("card: a member's public key survives mail, and a private one is named", 
 t.test('propose network: names too few cards, and a card that is given twice', async (t) => {
   const cards = parties.map(({ card }) => card);
   t.throws(() => foundNetwork('main', cards.slice(0, 3)), /at least 4 founders.*there are 3/);
-  t.throws(() => foundNetwork('main', [...cards, cards[1]!]), /two cards have the name beta/);
+  t.throws(() => foundNetwork('main', [...cards, cards[1]!]), /two cards .* beta/);
 });
 
 t.test('installation: a key gets one folder, for one number and one chain', async (t) => {

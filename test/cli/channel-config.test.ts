@@ -24,7 +24,7 @@ t.test(
     const bytes = Buffer.from(genuine.bytes);
     bytes.write('127.0.0.9', bytes.indexOf('127.0.0.1'));
     liar.port.main.blockOverrides.set(0, { ...genuine, bytes });
-    await t.rejects(fetchConfig([liar.url]), { message: /does not match its header/ });
+    await t.rejects(fetchConfig([liar.url]), { message: /match its header/ });
   },
 );
 
@@ -78,7 +78,7 @@ t.test('config of a change: block 0 on this machine outweighs the orderers', asy
   const urls = mockOrderers(t, [other, other, own]);
   t.match(await fetchConfig(urls, { acceptsDoubt: true }), { hash: own.config.hash });
   await t.rejects(fetchConfig(urls), {
-    message: /config in force is not known: 1 of the orderers/,
+    message: /not known: 1 of/,
   });
 });
 

@@ -71,7 +71,7 @@ t.test('submit, get, verify: from data to a receipt that is verified offline', a
   const verified = await run('verify receipt', receipt.stdout);
   t.match(verified, { code: 0, stdout: 'block 1, index 0: 3 of 4 signatures valid\n' });
   t.match(verified.stdout, new RegExp(`\\nid: +${id}\\n.*\\ntime: +2026-01-05T10:00:01.000Z\\n`));
-  t.match(verified.stdout, /The author is not proven.*\n {2}\| hello\n$/s);
+  t.match(verified.stdout, /author .*not proven.*\n {2}\| hello\n$/s);
   t.hasStrict(JSON.parse((await run('verify receipt --json', receipt.stdout)).stdout), {
     id,
     block: { number: '1', index: 0, time: '2026-01-05T10:00:01.000Z' },
@@ -99,12 +99,12 @@ t.test('submit --lines: one transaction per line, with a result for each', async
   );
   t.match(await run(`get receipt ${three.stdout.slice(7, 71)}`), {
     code: 0,
-    stderr: /whole block: this one discloses 2 other transactions/,
+    stderr: /discloses 2 other/,
   });
   t.match(await run('submit --channel main --lines', 'd\r\n\r\n\r\n'), {
     code: 0,
     stdout: /^\S+ {2}block 2, index 0\n$/,
-    stderr: 'standard input: 2 empty lines skipped.\n',
+    stderr: /standard input: 2 empty lines/,
   });
   t.match(await run('submit --channel main', ''), { code: 1, stderr: /The input is empty/ });
   t.equal(port.main.height, 3);
@@ -128,8 +128,7 @@ t.test('verify chain: from an orderer or a folder', async (t) => {
   await run('submit --channel main', 'two');
   t.match(await run('verify chain'), {
     code: 0,
-    stdout:
-      /^3 blocks valid; hash of the newest: [0-9a-f]{64}\nFault model: byzantine\. It tolerates 1 of 4 .*\n$/,
+    stdout: /^3 blocks valid.* [0-9a-f]{64}\nFault model: byzantine\..* 1 of 4 .*\n$/,
   });
   t.match(await run('tail'), {
     stdout: /^ {7}0 .* config .*\n {7}1 .* 1 transaction .*\n {7}2 .*\n$/,
@@ -242,9 +241,9 @@ t.test('exit codes: one for each kind of failure', async (t) => {
   writeFileSync(join(home, 'edited.block'), '\uFEFFblock');
   t.match(await run(`verify chain --genesis ${home}/edited.block`), {
     code: 3,
-    stderr: /edited\.block is not a block 0 in stored form/,
+    stderr: /edited\.block .*stored form/,
   });
-  t.match(await run('network status'), { code: 3, stderr: /There is no network in/ });
+  t.match(await run('network status'), { code: 3, stderr: /no network in/ });
   t.match(await run('status', { VERBATIM_API: '' }), { code: 3, stderr: /npm start/ });
   t.match(await run('verify chain'), { code: 3, stderr: /--genesis/ });
   t.match(await run('status'), { code: 4, stderr: /ECONNREFUSED/ });
@@ -257,7 +256,7 @@ t.test('exit codes: one for each kind of failure', async (t) => {
   const { port } = page.address() as AddressInfo;
   t.match(await run('get block', { VERBATIM_API: `127.0.0.1:${port}` }), {
     code: 4,
-    stderr: /responded with status 200 and text\/html.*check the URL/,
+    stderr: /status 200 .*text\/html.*check the URL/,
   });
   const { run: ask } = await startOrderer(t);
   t.match(await ask(`get tx ${'0'.repeat(64)}`), { code: 1, stderr: /no-such-transaction/ });

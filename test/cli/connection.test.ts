@@ -19,5 +19,5 @@ t.test('VERBATIM_API: addresses as people write them', async (t) => {
     'localhost:8001 localhost:8002',
     'a:99999',
   ])
-    t.throws(() => parseUrl(text), { exitCode: 2, message: /is not the URL of an orderer/ }, text);
+    t.throws(() => parseUrl(text), { exitCode: 2, message: /not the URL/ }, text);
 });

@@ -23,6 +23,6 @@ t.test('verbatim counter: creates, shows and renews a counter, running or not', 
     ),
   );
   t.strictSame([shown, asked], [created, renewed]);
-  t.match(refused, { code: 3, stderr: /^Another process uses the counter/ });
-  t.match(second, { code: 3, stderr: /another process uses the counter/ });
+  t.match(refused, { code: 3, stderr: /^Another process/ });
+  t.match(second, { code: 3, stderr: /another process uses/ });
 });

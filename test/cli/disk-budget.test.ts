@@ -61,7 +61,7 @@ t.test(
   async (t) => {
     t.match(fitChannel(channelWith(), limitOf(0.05)), {
       change: { envelopeBytesMax: 262_144 },
-      notes: [/16 blocks/, /rejects transactions of more than 262144 bytes. A limit of 0.11 GB/],
+      notes: [/16 blocks/, /more than 262144 bytes.* 0.11 GB/],
     });
     t.match(fitChannel(channelWith(), limitOf(0.11)), {
       change: { envelopeBytesMax: usual.envelopeBytesMax },

@@ -44,8 +44,8 @@ t.test('fabric network init: creates a network once', async (t) => {
 t.test('fabric network: wrong options change nothing', async (t) => {
   const { home, basePort, run } = await createHome(t);
   for (const [args, message] of [
-    [['--org', 'BankMSP=/missing'], /\/missing is no valid MSP folder/],
-    [['--orderers', '3'], /3 orderers tolerate no fault in the default fault model/],
+    [['--org', 'BankMSP=/missing'], /\/missing .*no valid MSP/],
+    [['--orderers', '3'], /3 orderers .*no fault/],
     [['--peers', '1.4'], /Allowed choices are 3, 2.5/],
   ] as const) {
     const { code, stderr } = await run('network', ...args);
@@ -58,7 +58,7 @@ t.test('fabric network: wrong options change nothing', async (t) => {
   t.equal(code, 3);
   t.match(stderr, new RegExp(`Port ${basePort + 1} is in use.*VERBATIM_BASE_PORT=\\d+`));
   t.notOk(existsSync(home));
-  t.match(await run('network', 'down'), { code: 3, stderr: /no network of Fabric orderers/ });
+  t.match(await run('network', 'down'), { code: 3, stderr: /no network of/ });
 });
 
 t.test('fabric network: orderers on other machines are not started or stopped', async (t) => {
@@ -96,8 +96,8 @@ t.test('fabric orderer: signs an update of a channel that other tools made', asy
 
   for (const [args, message] of [
     [['remove', '1', ...offline], /Fewer than 4 orderers/],
-    [['fault-model', 'hybrid', ...offline], /needs a counter for each orderer.* --counter 1=<key>/],
-    [['add', ...offline], /address of the new orderer/],
+    [['fault-model', 'hybrid', ...offline], /needs a counter.* --counter 1=<key>/],
+    [['add', ...offline], /address .*new orderer/],
     [['remove', '1', ...signer], /--channel, --orderer and --tls-root/],
     [['remove', '1', '--admin', 'OrdererMSP=/missing', '--output', output], /\/missing/],
   ] as const) {

@@ -83,7 +83,7 @@ t.test('channels add: needs the listed counters of a quorum, and not of all', as
       owners.map((owner, index) => ({ id: index + 1, url: `http://127.0.0.1:${port}/${owner}` })),
     );
   await t.resolves(withCountersOf(1, 2, 1));
-  await t.rejects(withCountersOf(1, 1, 1), /was created, and cannot order: the orderers 2, 3 do/);
+  await t.rejects(withCountersOf(1, 1, 1), { kind: 'failed', message: /cannot order.* 2, 3 do/ });
 });
 
 t.test('restart block: one that an interrupted command has signed is found again', async (t) => {

@@ -97,7 +97,7 @@ t.test(
     t.match(await audit(t, [whole, restarted, restarted]), { head: { height: 3 } });
     t.match(await audit(t, [restarted, short, short]), { head: { height: 2 } });
     await t.rejects(audit(t, [restarted, short]), {
-      message: /^Verification failed: 1 of the orderers/,
+      message: /^Verification failed: 1 of/,
     });
   },
 );

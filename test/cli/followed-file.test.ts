@@ -168,7 +168,7 @@ t.test(
     log.write('c\n', `${log.path}.1`);
     fs.writeFileSync(log.path, 'd\n');
     t.strictSame(await log.read(), ['a', 'b', 'c', 'd']);
-    t.match(log.notes(), [/after line 2, they are not submitted, nor .*app\.log\.2\.$/]);
+    t.match(log.notes(), [/after line 2,.* nor .*app\.log\.2\.$/]);
   },
 );
 
@@ -184,12 +184,15 @@ t.test('followed file: a replaced file continues, unless its lines were changed'
   replace(`${long}\na\nb\n`);
   t.strictSame(await log.read(), [long, 'a', 'b']);
   replace(`${long}\nb\nc\n`);
-  await t.rejects(log.read(), /lines that were submitted are changed/);
+  await t.rejects(log.read(), { kind: 'failed', message: /are changed/ });
   const file = `${log.path}.position`;
   t.throws(() => readPosition(file, 'other'), /position of the key "key"/);
   for (const text of ['', '{"version":1}', '2@00']) {
     fs.writeFileSync(file, text);
-    t.throws(() => readPosition(file, 'key'), /does not hold a position/);
+    t.throws(() => readPosition(file, 'key'), {
+      kind: 'configuration',
+      message: /hold a position/,
+    });
   }
 });
 

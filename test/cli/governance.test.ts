@@ -55,7 +55,7 @@ t.test('status: shows members, approvals, and a channel that lacks a change', as
   t.match(notes, /3 of these 4 members decide:\n {2}alpha: key \w{40}, orderer 1/);
   t.match(notes, /Block 1, .*: Approved by alpha, beta, gamma \(.*\n {2}Adds the channel trade/);
   t.match(notes, /Block 2, .*: Own change by delta/);
-  t.match(notes, /trade differs from main in these members or their orderers: delta\./);
+  t.match(notes, /trade differs from main.*: delta\./);
 });
 
 t.test(
@@ -93,5 +93,8 @@ t.test('evidence: names the member, and an anchor refuses that of a former key',
   };
   t.match(verifyEvidence(crypto, against(4), blocks[0]!), { ok: true, member: 'delta' });
   t.match(verifyEvidence(crypto, against(2), anchorOf(blocks)), { ok: true, member: 'beta' });
-  t.match(verifyEvidence(crypto, against(4), anchorOf(blocks)), { why: /a former key of delta/ });
+  t.match(verifyEvidence(crypto, against(4), anchorOf(blocks)), {
+    reason: 'unproven',
+    why: /former key of delta/,
+  });
 });

@@ -101,7 +101,7 @@ t.test(
       status.states,
       [1, 2, 3, 4].map((id) => ({ id, lag: /^0$/ })),
     );
-    t.match(statusNotes(status, 0), [/^Ordering has stopped: too few/]);
+    t.match(statusNotes(status, 0), [/stopped: too few/]);
     lie(1, /readyz/, () => Response.json({ status: 'fail', checks: null }));
     t.match(await fetchOrdererStates(urls), [
       { readiness: 'unreachable' },

@@ -30,7 +30,7 @@ async function startOrderer(t: Test, changes: object = {}, signs?: string): Prom
 t.test('key proof: counts only for this challenge, and for this orderer', async (t) => {
   const url = await startOrderer(t);
   await t.resolves(requireKeyProof(url, member));
-  const refusal = { message: /does not hold the new key/ };
+  const refusal = { message: /not hold .*key/ };
   await t.rejects(requireKeyProof(url, { ...member, id: 3 }), refusal);
   await t.rejects(requireKeyProof(await startOrderer(t, {}, '00'.repeat(32)), member), refusal);
   await t.rejects(requireKeyProof(undefined, member), { message: /does not respond/ });

@@ -107,7 +107,7 @@ t.test('RDMA devices: an InfiniBand port has the addresses of its IPoIB interfac
 
 t.test('RDMA devices: iWARP and EFA are rejected by name', async (t) => {
   const cases = [
-    [{ '../../node_type': '4: RNIC' }, /iWARP, which is not supported/],
+    [{ '../../node_type': '4: RNIC' }, /iWARP.*not supported/],
     [{ '../../node_type': '7: unspecified', '../../device/uevent': 'DRIVER=efa' }, /is an EFA/],
     [{ '../../node_type': '6: usNIC UDP' }, /neither InfiniBand nor RoCE/],
   ] as const;

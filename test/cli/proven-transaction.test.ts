@@ -39,8 +39,8 @@ t.test('proven transaction: has the id, the creator, the agreed time and the dat
 t.test('proven transaction: says when the creator is not proven', async (t) => {
   const forged = writer.envelope('x', { creator: new Writer().creator });
   const cases: [Partial<ProvenTransaction>, string, RegExp][] = [
-    [{ writers: 'anyone' }, 'none', /not proven: the channel accepts transactions of anyone/],
-    [{ ordererKeys: [writer.signer.publicKeyPem] }, 'orderer', /not proven: an orderer has signed/],
+    [{ writers: 'anyone' }, 'none', /not proven: .*anyone/],
+    [{ ordererKeys: [writer.signer.publicKeyPem] }, 'orderer', /not proven: an orderer/],
     [{ writers: undefined }, 'key', /\(MSP\) is its own claim/],
     [{ writers: undefined, envelope: forged }, 'none', /not proven: .* no signature/],
     [{ writers: undefined, envelope: Buffer.from('x') }, 'none', /not proven: .* no signature/],

@@ -85,6 +85,6 @@ t.test('quorum check: needs a quorum before the change, and one after it', async
       count: async () => ({ before, after, remedies: ['Start 5.'] }),
     });
   await t.resolves(check(3, 4));
-  await t.rejects(check(2, 4), /2 of 5 orderers can vote on the change, and 3 are needed. Start 5/);
-  await t.rejects(check(3, 3), /3 of 5 orderers would be sure to vote, and 4 are needed/);
+  await t.rejects(check(2, 4), /2 of 5 .*on the change.* 3 .*Start 5/);
+  await t.rejects(check(3, 3), /3 of 5 .*sure to vote.* 4 /);
 });

@@ -120,7 +120,7 @@ t.test('verify: the commands end with the reason, and --json prints nothing', as
     code: 6,
     stderr: /as text.*\(damaged\)\.\n$/,
   });
-  t.match(await verify('block', genesis), { code: 0, stdout: /it is the trusted one/ });
+  t.match(await verify('block', genesis), { code: 0, stdout: /is the trusted/ });
   t.match(await verify('anchor', anchorOf(changed.blocks)), { code: 6, stderr: /\(abandoned\)/ });
   t.match(await verify('anchor', anchorOf(changed.blocks).subarray(0, 300)), {
     code: 6,

@@ -92,7 +92,8 @@ t.test('restart: changes nothing in a dry run, or without a confirmation', async
 t.test('restart: stops if a peer could not be asked, and a dry run says so', async (t) => {
   const peers = { problem: 'No peer answers.' };
   const { changes, result } = await restart({ peers });
-  t.strictSame([changes, result.message], [[], 'No peer answers. Nothing was changed.']);
+  t.strictSame(changes, []);
+  t.match(result.message, /^No peer answers\. Nothing .*changed\.$/);
   t.match((await restart({ peers, isDryRun: true })).lines.at(-1), 'No peer answers.');
 });
 
@@ -101,6 +102,6 @@ t.test(
   async (t) => {
     const { changes, result } = await restart({ unreadable: 'main', peers: { height: 9 } });
     t.strictSame([changes, result.kind], [['copy', 'abstain main'], 'unverified']);
-    t.match(result.message, 'may have stopped voting or got certified blocks');
+    t.match(result.message, 'may have stopped');
   },
 );

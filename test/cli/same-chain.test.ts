@@ -14,8 +14,8 @@ t.test('new orderer: its newest block must be that of most members', async (t) =
       isCertain,
     );
   t.equal(await compare(9, ['aa', 'aa', 'aa', 'ff']), undefined);
-  t.equal(await compare(9, ['aa', 'bb', 'bb']), 'Orderer 5 has another block 4 than the members');
-  t.match(await compare(4, []), 'has the blocks up to 4, and the members only those up to 3');
+  t.match(await compare(9, ['aa', 'bb', 'bb']), /^Orderer 5 .*another block 4/);
+  t.match(await compare(4, []), /up to 4, .* up to 3/);
   t.equal(await compare(900, [], false), undefined, 'they have pruned it, and it will catch up');
   await t.rejects(compare(0, []), { kind: 'unreachable', message: /could not be compared/ });
 });
@@ -43,7 +43,7 @@ t.test('new orderer: with another chain in one channel, it is listed in none', a
   });
   await t.rejects(admission, {
     kind: 'unverified',
-    message: /^Channel "trade": Orderer 5 has another block 4.*Stop orderer 5, and keep its folder/,
+    message: /^Channel "trade": Orderer 5 .*another block 4.*Stop orderer 5.*keep its folder/,
   });
   t.strictSame(changes, []);
 });

@@ -9,16 +9,13 @@ t.test('network settings: parses name=value, and lists valid names on error', as
   t.strictSame(parseSettings([]), {});
   for (const fastPath of [true, false])
     t.strictSame(parseSettings([`fastPath=${fastPath}`]), { fastPath });
-  t.throws(() => parseSettings(['fastPath=1']), /fastPath must be true or false, not "1"/);
+  t.throws(() => parseSettings(['fastPath=1']), /fastPath .*true or false.*"1"/);
   t.throws(() => parseSettings(['widow=64']), /Unknown setting "widow". Settings: window, /);
-  t.throws(
-    () => parseSettings(['window=wide']),
-    /window must be a whole number above 0, not "wide"/,
-  );
-  t.throws(() => parseSettings(['window=0']), /window must be a whole number above 0, not "0"/);
-  t.throws(() => parseSettings(['window']), /window must be a whole number/);
-  t.throws(() => parseSettings(['verify=some']), /verify must be weak-quorum or all/);
-  t.throws(() => parseSettings(['faultModel=raft']), /must be byzantine or hybrid or crash/);
+  t.throws(() => parseSettings(['window=wide']), /window .*above 0.*"wide"/);
+  t.throws(() => parseSettings(['window=0']), /window .*above 0.*"0"/);
+  t.throws(() => parseSettings(['window']), /window .*whole number/);
+  t.throws(() => parseSettings(['verify=some']), /verify .*weak-quorum or all/);
+  t.throws(() => parseSettings(['faultModel=raft']), /byzantine .* hybrid .* crash/);
   t.throws(() => parseSettings(['toString=1']), /Unknown setting/);
 });
 

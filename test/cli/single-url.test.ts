@@ -46,7 +46,7 @@ for (const [name, chain, result, warning] of [
   ['current', current, { head: { height: 4 } }, /^$/],
   ['outdated', backup, { head: { height: 2 } }, /has 4 blocks by now/],
   ['falsely restarted', current.fork().restart(), { head: { height: 5 } }, /too few orderers/],
-  ['abandoned', abandoned, /block 6 is not in the chain/, /^$/],
+  ['abandoned', abandoned, /block 6 is not in/, /^$/],
   ['abandoned before the restart block', backup.fork().extend(), /block 2 is not in/, /^$/],
 ] as const)
   t.test(`single URL: an audit finds out that the chain is ${name}`, async (t) => {

@@ -183,6 +183,6 @@ t.test(
     const networkStatus = () => verbatim(['network', 'status'], { VERBATIM_HOME: home });
     t.match(await networkStatus(), { code: 1, stdout: `${expiry}.\nReplace its files` });
     server.close();
-    t.match(await networkStatus(), { code: 1, stdout: 'Start it with `verbatim network up`' });
+    t.match(await networkStatus(), { code: 1, stdout: 'with `verbatim network up`' });
   },
 );

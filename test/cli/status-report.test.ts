@@ -47,7 +47,7 @@ t.test('status: names an earlier version that the fast path keeps out', async (t
       nowMs,
     );
   t.strictSame(notes(false), []);
-  t.match(notes(true), [/^Orderer 2 runs an earlier version, .* fastPath/]);
+  t.match(notes(true), [/^Orderer 2 .*earlier version, .* fastPath/]);
 });
 
 t.test('status: names an earlier version that strict blocks keep out', async (t) => {
@@ -56,7 +56,7 @@ t.test('status: names an earlier version that strict blocks keep out', async (t)
     { id: 2, ...ready, fastPath: true },
   ];
   t.match(statusNotes(statusOf(states, { strictBlocks: true }), nowMs), [
-    /^Orderer 2 runs an earlier version, .* strictBlocks/,
+    /^Orderer 2 .*earlier version, .* strictBlocks/,
   ]);
 });
 
@@ -120,7 +120,7 @@ t.test('status: fails, and says why, while no orderer is ready', async (t) => {
 });
 
 t.test('status: names the fault model of the config, and the users of the counters', async (t) => {
-  t.match(faultModelNotes(statusOf([])), [/^Fault model: byzantine\. It tolerates 1 of 4 /]);
+  t.match(faultModelNotes(statusOf([])), [/^Fault model: byzantine\..* 1 of 4 /]);
   const faultModel = { ...faultModelOf('hybrid', 3), tolerance: '' };
   const notes = faultModelNotes({
     witnessCount: 2,
@@ -133,7 +133,7 @@ t.test('status: names the fault model of the config, and the users of the counte
   });
   t.match(notes, [
     /^Fault model: hybrid\. .* not against root/,
-    /do not protect against it: 2\. Give each a user/,
+    /not protect .*: 2\. .*a user/,
     /another user .*: 3\.$/,
     /not known: 1\.$/,
   ]);

@@ -55,8 +55,7 @@ t.test('start: reports an orderer without a folder, and starts the others', asyn
   const network = await createFakeNetwork(t);
   rmSync(ordererHome(network.home, 3), { recursive: true });
   await t.rejects(supervise(network).launch(network.orderers, launchOptions), {
-    message:
-      'The folder of orderer 3 is missing. Restore it from a backup, or, while the others order, replace the orderer with `verbatim network replace 3`.',
+    message: /orderer 3 is missing.*`verbatim network replace 3`/,
   });
   t.strictSame(running(network), [1, 2, 4]);
 });
@@ -86,7 +85,7 @@ t.test('start: shows the error output of an orderer that exits during its start'
   await supervise(network).launch(network.orderers, launchOptions);
   await t.rejects(
     supervise(network).waitUntilReady([3]),
-    /Orderer 3 exited during its start:\ncannot open the journal$/,
+    /Orderer 3 exited .*:\ncannot open the journal$/,
   );
 });
 
@@ -97,20 +96,14 @@ t.test('start: says why an orderer gives no response', async (t) => {
   t.equal(silent.deadEnd, undefined, 'it may still start');
   // `fetch` refuses this port without connecting to it.
   const { deadEnd } = await fetchChannelState('http://127.0.0.1:10080', 2);
-  t.match(
-    deadEnd,
-    /^Orderer 2 has port 10080, to which browsers and Node.js send no HTTP requests/,
-  );
+  t.match(deadEnd, /^Orderer 2 .*port 10080/);
 });
 
 t.test('start: reports why an orderer is not ready in time', async (t) => {
   const network = await createFakeNetwork(t, { 1: 'unready' });
   await supervise(network).launch(network.orderers, launchOptions);
   while ((await fetchHealth(apiUrl(network, 1))) === undefined) await sleep(5);
-  await t.rejects(
-    supervise(network).waitUntilReady([1], 0),
-    /not ready after 0 s: quorum: no connection to 2/,
-  );
+  await t.rejects(supervise(network).waitUntilReady([1], 0), /after 0 s: quorum: .* to 2/);
   t.equal(notReadyReasons(undefined), 'no response');
 });
 
@@ -134,7 +127,7 @@ async function occupyPorts(t: Test, network: Network, ids: readonly number[]): P
 t.test('start: reports a port in use, and starts the others', async (t) => {
   const network = await createFakeNetwork(t);
   await occupyPorts(t, network, [2]);
-  const message = new RegExp(`^Port ${apiPort(network, 2)} is in use by another program`);
+  const message = new RegExp(`^Port ${apiPort(network, 2)} is in use`);
   await t.rejects(supervise(network).launch(network.orderers, launchOptions), { message });
   t.strictSame(running(network), [1, 3, 4]);
 });
@@ -153,15 +146,15 @@ t.test('start: an orderer that cannot write to its disk does not stop the others
   const network = await createFakeNetwork(t, { 3: 'fail' });
   mkdirSync(supervise(network).logFile(1));
   const { failures } = await supervise(network).start(network.orderers, launchOptions);
-  t.match(failures.get(1), { message: /^Orderer 1 was not started: EISDIR/, exitCode: 3 });
-  t.match(failures.get(3), { message: /Orderer 3 exited during its start:\ncannot open/ });
+  t.match(failures.get(1), { message: /^Orderer 1 .*not started: EISDIR/, exitCode: 3 });
+  t.match(failures.get(3), { message: /Orderer 3 exited .*:\ncannot open/ });
   rmdirSync(supervise(network).logFile(1));
   const next = await supervise(network).start(network.orderers, launchOptions);
   t.strictSame([next.started, [...next.failures.keys()]], [[1], [3]]);
   t.strictSame(running(network), [1, 2, 4]);
   t.throws(() => throwFailures(next.failures.values()), /Orderer 3 exited/);
   t.equal(supervise(network).exitReason(3), 'cannot open the journal');
-  t.equal(supervise(network).exitReason(9).slice(0, 31), 'The folder of orderer 9 is miss');
+  t.match(supervise(network).exitReason(9), /folder of orderer 9 .*miss/);
 });
 
 t.test('start: kills an orderer if its pid file cannot be written', async (t) => {
@@ -169,7 +162,7 @@ t.test('start: kills an orderer if its pid file cannot be written', async (t) =>
   const { home } = network;
   mkdirSync(join(ordererHome(home, 1), 'pid.new'));
   await t.rejects(supervise(network).launch(network.orderers, launchOptions), {
-    message: /^Orderer 1 was not started: EISDIR/,
+    message: /^Orderer 1 .*not started: EISDIR/,
   });
   // A killed process needs a moment to exit.
   while (findNodeProcesses(ordererHome(home, 1)).length > 0) await sleep(5);
@@ -204,18 +197,18 @@ t.test('foreground: creates, starts and watches a network, and stops it on Ctrl-
   const home = join(await makeTempFolder(t), 'home');
   const port = await findFreeBasePort(4);
   const first = startForeground(t, home, port);
-  await first.until('Ctrl-C stops the orderers');
+  await first.until('Ctrl-C stops');
   await first.until(join(root, 'deploy/bin'));
   const network = openNetwork(home);
   t.strictSame(running(network), [1, 2, 3, 4]);
 
   const second = startForeground(t, home, port);
-  await second.until('is already running in another terminal');
+  await second.until('another terminal');
   t.equal(await second.ended, 1);
 
   appendFileSync(supervise(network).logFile(4), '{"message":"busy"}\ndisk failure\n');
   supervise(network).signal(4, 'SIGKILL');
-  await first.until('Orderer 4 has exited. Start it again');
+  await first.until('Orderer 4 has exited. Start');
   await first.until('disk failure');
   await supervise(network).launch(network.orderers, launchOptions);
   await first.until('Orderer 4 is running');

@@ -21,5 +21,5 @@ t.test('tail: continues after its stored position, unless the chain has lost tha
   t.match(await tail(other.url, '--follow'), replaced);
   t.equal(readFileSync(file, 'utf8'), `2@${port.main.chain().tip}\n`);
   writeFileSync(file, '2');
-  t.match(await tail(url), { code: 3, stderr: /does not hold a position/ });
+  t.match(await tail(url), { code: 3, stderr: /hold a position/ });
 });

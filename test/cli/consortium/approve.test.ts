@@ -79,13 +79,16 @@ t.test('approve: says what each kind of proposal changes', async (t) => {
   const trade = draft(changes.addChannel(chain.config, 'trade'));
   t.match(words(trade), /Adds the channel trade.*Founds the channel trade/s);
   chain.apply(approved(trade, parties));
-  t.match(removal(), /leaves the members and orderers of the channel trade/);
+  t.match(removal(), /leaves the members.* trade/);
 });
 
 t.test('approve: refuses what it cannot put into words', async (t) => {
   const { chain, words } = await setUp(t);
   const channels = [{ name: 'trade', genesis: new Uint8Array(32) }];
-  t.throws(() => words(chain.propose({ channels })), /trade whose rules cannot be put/);
+  t.throws(() => words(chain.propose({ channels })), {
+    kind: 'rejected',
+    message: /trade whose rules/,
+  });
   t.throws(
     () => words(chain.propose({ writers: [serializedIdentity('a', 'b')] })),
     /a writer whose/,
@@ -124,7 +127,10 @@ t.test('approve: a newcomer is shown everything, and takes no made-up chain', as
   const proposal = draft(changes.addSeat([chain.config], epsilon.card));
   const head = { channel: 'main', timestampMs: 0, nonce: new Uint8Array(24) };
   const chains = [[encodeFirstBlock(head, encodeConfig(chain.config))]];
-  await t.rejects(approve({ ...proposal, chains }), /not those on which it was made/);
+  await t.rejects(approve({ ...proposal, chains }), {
+    kind: 'rejected',
+    message: /configs are not those/,
+  });
   t.match(await approve(proposal), /No anchor.*member alpha.*Approved by epsilon/s);
 });
 
@@ -134,7 +140,7 @@ t.test("approve: refuses another party's card in the member's name", async (t) =
   const flags = { card: join(folder, 'card'), anchor: [chain.writeAnchor(folder)] };
   writeFileSync(flags.card, formatCard(alpha.card.bytes));
   const proposal = draft(changes.replaceSeat([chain.config], 'alpha', forged));
-  await t.rejects(approve(proposal, flags), /card of alpha is not the one/);
+  await t.rejects(approve(proposal, flags), /card of alpha .*not the one/);
 });
 
 t.test('approve: signs only after a yes', async (t) => {

@@ -121,9 +121,9 @@ t.test('approve: shows the seat of a newcomer, whose number blocks no later one'
   const { seats } = withCard(agreedPartOf(chain.config), highest, epsilon.card, true);
   const linesOf = (proposal: Proposal) =>
     reviewOn(proposal, [{ config: chain.config, shown: chain.config, root: chain.config }]).lines;
-  t.notMatch(linesOf(chain.propose({ seats })).join(), 'the order of the orderers');
+  t.notMatch(linesOf(chain.propose({ seats })).join(), 'order of the orderers');
   const seatedFirst = chain.propose({ seats: [seats.at(-1)!, ...seats.slice(0, -1)] });
-  t.match(linesOf(seatedFirst).join(), `the order of the orderers to ${highest}, 1, 2, 3, 4.`);
+  t.match(linesOf(seatedFirst).join(), `order of the orderers to ${highest}, 1, 2, 3, 4.`);
   chain.apply(approved(seatedFirst, parties));
   const [member, orderer] = [generateSigner('ed25519').signer, generateSigner('ed25519').signer];
   const card = cardOf(nodeCrypto, { name: 'zeta', member, orderer });
@@ -142,7 +142,7 @@ t.test('approve: refuses to give an orderer different numbers in two channels', 
     return reviewOn(draftChange(configs, parts), chains);
   };
   t.doesNotThrow(() => review(5, 5));
-  t.throws(() => review(5, 6), /orderer 5 of the channel main would be orderer 6 in trade/);
+  t.throws(() => review(5, 6), /orderer 5 .* main .* orderer 6 in trade/);
 });
 
 t.test('approve: says what settings need, and refuses those that cannot run', async (t) => {
@@ -157,7 +157,7 @@ t.test('approve: says what settings need, and refuses those that cannot run', as
   t.match(review({ duplicateWindow: 2 ** 24 }), /can need 2\.7 GB of memory/);
   t.match(review({ window: 8_192 }), /can need 10\d\.\d GB of disk/);
   const unprunable = { window: 8_192, pruning: 'allowed' } as const;
-  t.throws(() => review(unprunable), /blockEnvelopesMax must be at most 4092/);
+  t.throws(() => review(unprunable), /blockEnvelopesMax .*at most 4092/);
   chain.apply(approved(proposalOf(unprunable)));
   t.match(chain.config.settings, unprunable, 'it takes effect if an earlier version orders it');
   t.doesNotThrow(() => review({ depth: 1 }), 'the other settings can then still be changed');

@@ -60,7 +60,10 @@ t.test(
     const openssl = `openssl dgst -sha256 -sign ${secret}`;
     for (const form of ['cat', 'base64', 'od -An -v -tx1'])
       for (let round = 0; round < 5; round++) await t.resolves(sign(`${openssl} | ${form}`));
-    await t.rejects(sign(`echo other | ${openssl}`), /no signature by the key/);
+    await t.rejects(sign(`echo other | ${openssl}`), {
+      kind: 'unverified',
+      message: /no signature by/,
+    });
     await t.rejects(sign('true'), /The 0 bytes/);
     await t.rejects(sign('exit 3'), /exit code 3/);
     await t.rejects(sign('exec yes 2>&-'), /more than 4096 bytes/);

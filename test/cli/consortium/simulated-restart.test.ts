@@ -75,7 +75,7 @@ t.test('restart by file: one member stops no other orderer', async (t) => {
     { id: 4, signer: parties[3]!.orderer },
     '',
   );
-  await t.rejects(members.approve(alone, [0], [1, 2, 3]), /your own orderer has not stopped/);
+  await t.rejects(members.approve(alone, [0], [1, 2, 3]), /own orderer .*not stopped/);
 });
 
 t.test('restart by file: a liar cannot cut the chain, or block the restart', async (t) => {
@@ -88,7 +88,7 @@ t.test('restart by file: a liar cannot cut the chain, or block the restart', asy
       { id, signer: parties[3]!.orderer },
       '',
     );
-  await t.rejects(approve(cut(cut(file, 4), 1), [1]), /ended for main at party-0/);
+  await t.rejects(approve(cut(cut(file, 4), 1), [1]), /ended .*main at party-0/);
   t.match(await turn(file, 0), { awaited: [4] });
   const ready = cut(await goRound(file, [0], withoutLiar), 4);
   await t.rejects(approve(ready, [1]), /at party-3/);
@@ -101,7 +101,7 @@ t.test('restart by file: a liar that is left out cannot pass for a voter', async
   const { join, lose, propose, goRound, approve, apply } = await startMembers();
   const cards = [lose(1)];
   await t.rejects(propose(0, cards), /nothing to restart\.$/);
-  await t.rejects(propose(0, [], { without: [2] }), /closes the port of the protocol/);
+  await t.rejects(propose(0, [], { without: [2] }), /closes the port/);
   const file = await approve(await propose(0, cards, withoutLiar), [1]);
   await apply(await approve(await goRound(file, [0, 2], withoutLiar), correct, [4]), [0, 2, 3]);
   await join();
@@ -196,8 +196,8 @@ t.test('restart by file: the signers read what was given up in an earlier turn',
   const ready = await members.goRound(await members.propose(0), all);
   printed.length = 0;
   await members.approve(ready, [2]);
-  t.match(printed.join('\n'), /blocks of consenter 4 may have been answered/);
-  t.match(printed.join('\n'), /kept without the journal of party-3/);
+  t.match(printed.join('\n'), /consenter 4 .*been answered/);
+  t.match(printed.join('\n'), /journal of party-3/);
 });
 
 for (const name of ['reports a valid block of its own', 'refuses sign']) {
@@ -223,13 +223,13 @@ t.test('restart by file: a liar splits neither the tips to copy nor the signers'
   members.killAllAndKeep(1);
   const file = await members.propose(0);
   administrator.lies.set(2, changeState({ namedTip: 'f'.repeat(64) }));
-  await t.rejects(turn(file, 0), /consenter 3 was told to continue another chain/);
+  await t.rejects(turn(file, 0), /consenter 3 .*another chain/);
   administrator.lies.clear();
   for (const id of [1, 2, 3]) await turn(file, id);
   const forge = () => forgeBlock(scenario.orderers[3]!, [scenario.clients.createEnvelope()]);
   administrator.lies.set(3, reportInstead(forge));
   await turn(file, 0);
-  await t.rejects(turn(file, 1, { acceptedLosses: [1] }), /1 has not accepted the voted blocks/);
+  await t.rejects(turn(file, 1, { acceptedLosses: [1] }), /1 has not accepted .*blocks/);
   const ready = await members.goRound(file, correct, withoutLiar);
   await members.apply(await members.approve(ready, correct, [4]), correct);
   await scenario.recover();

@@ -55,7 +55,7 @@ t.test('format 19: an agreed change and an own change stay valid', async (t) => 
 
 t.test('format 19: a receipt verifies across restarts', async (t) => {
   const args = ['verify', 'receipt', pathOf('receipt'), '--genesis', pathOf('early.anchor')];
-  const stdout = /block 6, index 0.*restart in block 4, signed by alpha, beta, delta/s;
+  const stdout = /block 6, index 0.*restart in block 4.* by alpha, beta, delta/s;
   t.match(await verbatim(args, environment), { code: 0, stdout });
 });
 

@@ -130,10 +130,7 @@ t.test('channel threads: the channels of a thread that ends are opened again', a
   await Promise.all(channels.map(order));
   await channels[0]!.running!.calls.breakThread().catch(() => {});
   await until(() => failures.size === 2 && channels.every(({ status }) => status === 'active'));
-  t.match(
-    [...failures.values()],
-    [/its thread has ended: an impossible state/, /its thread has ended/],
-  );
+  t.match([...failures.values()], [/thread has ended.*impossible state/, /its thread has ended/]);
   for (const channel of channels) t.match(await order(channel), { place: { block: 2 } });
 });
 

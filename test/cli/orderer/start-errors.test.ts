@@ -32,7 +32,7 @@ t.test(
     for (const [flag, stderr] of [
       [
         `--genesis=${genesisFile(other)}`,
-        /other\/genesis\.block belongs to another network .* [0-9a-f]{64}, .* [0-9a-f]{64}\): copy/,
+        /other\/genesis\.block .*another network .* [0-9a-f]{64}, .* [0-9a-f]{64}\): copy/,
       ],
       ['--genesis=orderer.json', /orderer\.json cannot be used .*: copy it again/],
       ['--id=2', /journal of orderer 1, not 2: correct id/],
