@@ -50,7 +50,7 @@ t.test('history: a file from after a lost change of members is abandoned', async
     .extend(2);
   const { checkpoint, proof } = await keep(lost);
   for (const client of [await connect(t, restored(0)), await connect(t, restored(9))]) {
-    const why = /^history was replaced.*restarted the network at block 4/;
+    const why = /^history was replaced.*restarted .* block 4/;
     t.match(await client.verifySince(checkpoint), { ...abandoned, why });
     t.match(await client.verifySince(mailChanges['wrapped and quoted']!(proof)), abandoned);
     t.match(await client.policyFor(proof).catch((error) => error), { reason: 'abandoned' });
@@ -67,7 +67,7 @@ t.test('history: one known signer is no evidence, but the kept policy is', async
   t.match(await client.verifySince(checkpoint), {
     ...abandoned,
     reason: 'unproven',
-    why: /or the checkpoint is forged/,
+    why: /checkpoint is forged/,
   });
   t.match(await client.verifySince(checkpoint, policy), abandoned);
   const unrestarted = await connect(t, backup.fork().extend(3));

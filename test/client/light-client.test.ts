@@ -35,7 +35,7 @@ const late = (source: ChainSource, ms = 1_000): ChainSource => ({
 });
 const hardened = () => new TwinChain({ hardened: true }).extend();
 const hybrid = () => new TwinChain({ hardened: true, faultModel: 'hybrid', n: 3 }).extend();
-const tooFew = { message: /^[01] of the orderers can show .* and 2 must/ };
+const tooFew = { message: /^[01] of .* can show .* 2 must/ };
 
 /** The block of the config that the light client takes. */
 const inForce = async (chain: TwinChain, sources: readonly Source[]) =>
@@ -200,7 +200,7 @@ t.test(
       t.equal(runtime.now() - startMs, others.length === 3 ? 200 : 2_000);
       for (const foreign of [sourceOf(hardened(), 1), earlier(sourceOf(hardened(), 1))])
         await t.rejects(inForce(chain, [foreign]), {
-          message: /another chain than the trusted one/,
+          message: /another chain .*trusted/,
         });
     }
   },

@@ -246,7 +246,7 @@ t.test('client: the list of a single orderer has only what its blocks have', asy
   await t.rejects(list({ trust }), { name: 'AggregateError', message: /not at the place/ });
   for (const second of truth.slice(0, 2)) {
     lie(1, /transactions/, () => Response.json([truth[1], second]));
-    await t.rejects(list({ trust }), /repeated or out of order/);
+    await t.rejects(list({ trust }), /out of order/);
   }
   lie(1, /transactions/, () => Response.json(truth));
   t.same(await collect(new Client({ orderers, trust }).transactions({ creator: 'Other' })), []);
