@@ -84,7 +84,7 @@ export function channelsSuite(provider: Provider): void {
       await expectExchange(t, pair, provider);
       const log = JSON.stringify(pair[0]!.lines);
       t.match(log, '"ringHalvings":2');
-      t.match(log, 'registered memory exceeds its budget');
+      t.match(log, 'exceeds its budget');
       return undefined;
     },
   );

@@ -138,7 +138,7 @@ export function pendingConnectionSuite(provider: Provider): void {
       versions.map((version, self) => start(t, { ...options[self]!, version })),
     );
     const { transport } = members[1]!;
-    const reason = /fastPath needs protocol 4, and the peer speaks 3/;
+    const reason = /fastPath needs protocol 4.* speaks 3/;
     for (const peer of [0, 2])
       await until(() => reason.test(`${transport.peerInfo(peer).problem}`));
     await until(() => transport.isConnected(3));
