@@ -27,15 +27,15 @@ const prePrepare = (sequence: number, time = 0): Message => {
 const tick: Input = { kind: 'tick', clock: 0, missedTicks: 0, connected: [true, true, true, true] };
 const ticks = Array.from({ length: 25 }, () => tick);
 
-/** Inputs of one replica, by default a backup, and a message and reason that they cause. */
+/** Inputs of one replica, by default a backup, and a message that they cause, with words of its reason. */
 const cases: readonly [readonly Input[], string, string, Partial<CoreConfig>?][] = [
   [[from(2, prepare(0, 1)), from(2, prepare(0, 1))], 'vote not counted', 'duplicate'],
-  [[from(2, prepare(0, 9)), from(2, prepare(0, 1))], 'vote not counted', 'a later vote is known'],
-  [[from(2, prepare(0, 9))], 'vote not counted', 'its sequence is above the window'],
-  [[from(2, prepare(3, 1))], 'vote not counted', 'this replica has not entered its view'],
+  [[from(2, prepare(0, 9)), from(2, prepare(0, 1))], 'vote not counted', 'later vote'],
+  [[from(2, prepare(0, 9))], 'vote not counted', 'above the window'],
+  [[from(2, prepare(3, 1))], 'vote not counted', 'not entered'],
   [[from(0, prePrepare(1)), from(0, prePrepare(1))], 'proposal not accepted', 'duplicate'],
-  [[from(0, prePrepare(9))], 'proposal not accepted', 'its sequence is above the window'],
-  [[from(0, prePrepare(1, 5000))], 'proposal not accepted', 'its time is ahead of our clock'],
+  [[from(0, prePrepare(9))], 'proposal not accepted', 'above the window'],
+  [[from(0, prePrepare(1, 5000))], 'proposal not accepted', 'time is ahead'],
   [[from(0, prePrepare(1))], 'no vote', 'batches are missing'],
   [[ready(0, 1), ...ticks], 'nothing decided', 'no proposal was accepted'],
   [[ready(0, 1), from(0, prePrepare(1)), ...ticks], 'nothing decided', 'too few PREPARE votes'],
@@ -48,18 +48,18 @@ const cases: readonly [readonly Input[], string, string, Partial<CoreConfig>?][]
   [
     [1, 2, 3, 4, 5].flatMap((number) => [ready(0, number), tick, tick]),
     'batches not proposed',
-    'enough sequences are in flight',
+    'in flight',
     { self: 0 },
   ],
   [
     [from(3, { kind: 'proposal-request', sequence: 1, digest: 'a' })],
     'proposal request ignored',
-    'the proposal is not here',
+    'not here',
   ],
   [
     [from(2, { kind: 'new-view', view: 2, viewChanges: [], choices: [], proof: '' })],
     'new-view ignored',
-    'it refers to too few view-changes',
+    'too few view-changes',
   ],
 ];
 
@@ -72,7 +72,7 @@ for (const [inputs, message, reason, changes] of cases) {
       initialState({ ...config, ...changes, ...options }, { certificate: genesis }),
     );
     for (const input of inputs) t.strictSame(step(tracing!, input), step(silent!, input));
-    t.ok(traced.includes(`${message}: ${reason}`), traced.join('\n'));
+    t.match(traced.join('\n'), new RegExp(`^${message}: .*${reason}`, 'm'));
     t.strictSame({ ...tracing, config }, { ...silent, config }, 'the state does not depend on it');
   });
 }

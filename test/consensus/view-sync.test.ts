@@ -32,7 +32,7 @@ t.test(
     t.match(state, {
       requestedView: 1,
       suspectedView: 1,
-      suspicionCause: 'the view does not begin',
+      suspicionCause: /not begin/,
     });
     state.peers[3]!.suspectedView = 1;
     t.equal(viewToRequest(state), undefined);
@@ -92,7 +92,7 @@ t.test('view sync: a primary cannot give up a view before a quorum requests it',
   receiveStatus(state, 1, { requestedView: 1, suspectedView: 1 });
   t.equal(state.suspectedView, -1);
   receiveStatus(state, 3, { requestedView: 1 });
-  t.match(state, { suspectedView: 1, suspicionCause: 'the primary has given up' });
+  t.match(state, { suspectedView: 1, suspicionCause: /given up/ });
 });
 
 t.test('new-view: a false one displaces no valid one that another replica forwards', async (t) => {

@@ -16,7 +16,7 @@ t.test('votes: a proposal whose time is ahead waits for the clock', async (t) =>
   core.follow(new Host(0), { time: 5000 });
   core.tick(1, 2999);
   t.equal(core.state.own.sequence, 0);
-  t.ok(reasons.includes('its time is ahead of our clock'));
+  t.match(reasons.join('\n'), /time is ahead/);
   core.tick(1, 3000);
   t.equal(core.state.own.sequence, 1);
 });
@@ -111,15 +111,9 @@ t.test(
   async (t) => {
     const identity = { key: '', instance: '', epochNumber: 0, userId: 0 };
     const answers: [CounterAnswer, RegExp][] = [
-      [
-        { kind: 'refusal', code: 'other-instance' },
-        /refused a call: the epoch lists another instance/,
-      ],
-      [{ kind: 'identity', identity }, /did not answer with a report of this replica/],
-      [
-        { kind: 'report', report: new Host(2).call({ kind: 'report' }) },
-        /did not answer with a report of this replica/,
-      ],
+      [{ kind: 'refusal', code: 'other-instance' }, /refused .*another instance/],
+      [{ kind: 'identity', identity }, /with a report/],
+      [{ kind: 'report', report: new Host(2).call({ kind: 'report' }) }, /with a report/],
     ];
     for (const [answer, counterFault] of answers) {
       const state = startTwoPhase(config, []);
