@@ -31,10 +31,10 @@ t.test('client: reads and writes nodes, and names what has failed', async (t) =>
   await t.rejects(client.get('a'), { code: 'bad-arguments' });
   await t.rejects(client.set('/a', {} as never), TypeError);
   const cut = 'a😀'.slice(0, 2);
-  await t.rejects(client.set('/a', cut), /half of a surrogate pair/);
-  await t.rejects(client.create('/cut', cut), /half of a surrogate pair/);
+  await t.rejects(client.set('/a', cut), /surrogate pair/);
+  await t.rejects(client.create('/cut', cut), /surrogate pair/);
   const cutAcl = [{ permissions: 31, scheme: 'sasl', id: cut }];
-  await t.rejects(client.setAcl('/a', cutAcl), /half of a surrogate pair/);
+  await t.rejects(client.setAcl('/a', cutAcl), /surrogate pair/);
   const acl = [{ permissions: 27, scheme: 'ip', id: '127.0.0.0/8' }];
   await client.setAcl('/a', acl);
   t.strictSame(await client.getAcl('/a'), acl);

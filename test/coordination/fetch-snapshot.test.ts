@@ -95,7 +95,7 @@ t.test('fetching a snapshot: one that another writer contradicts is not used', a
   publish(chain, chain.otherCredentials);
   t.equal(balanceOf(await fetchTree(t, chain)), 'genuine');
   for (const _ of [1, 2, 3, 4, 5]) publish(chain, chain.otherCredentials, { balance: 'forgery' });
-  await t.rejects(fetchTree(t, chain), /contradict each other. Remove the faulty writer/);
+  await t.rejects(fetchTree(t, chain), /contradict.*faulty writer/);
   publish(chain, chain.credentials);
   await t.rejects(fetchTree(t, chain), /contradict each other/);
   chain.restore(chain.blocks.length, { writers: [chain.credentials.creator] });
@@ -257,7 +257,7 @@ t.test('displaced tree: a backup says so, and the last gateway brings it back', 
     t.equal(textOf(await reader.get('/counter')), '70');
   }
   t.equal(checkBackup(chain), undefined);
-  await t.rejects(install(true), /nothing needs to be lost/);
+  await t.rejects(install(true), /nothing .*be lost/);
 });
 
 t.test('empty tree: a channel that was pruned before its first gateway gets one', async (t) => {

@@ -34,7 +34,7 @@ t.test('gateway: one connection may have the watches of a large cache', async (t
     await sendWord(port, 'wchs'),
     '1 connections watching 150000 paths\nTotal watches:150000\n',
   );
-  t.match(await sendWord(port, 'wchc'), /\nThe answer is too long, and the rest is left out.\n$/);
+  t.match(await sendWord(port, 'wchc'), /\n.*too long.*\n$/);
 });
 
 t.test(

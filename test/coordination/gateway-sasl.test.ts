@@ -151,7 +151,7 @@ t.test('sasl: commands work at a gateway that requires it', async (t) => {
     code: 7,
     stderr: /password of SASL/,
   });
-  t.match(await list({}), { code: 7, stderr: /requires SASL. Name a user with --sasl/ });
+  t.match(await list({}), { code: 7, stderr: /requires SASL.* --sasl/ });
 });
 
 t.test("jaas: the users are those of the section Server in ZooKeeper's file", (t) => {

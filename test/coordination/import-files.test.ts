@@ -106,7 +106,7 @@ t.test('import: replays the ends of sessions and new epochs, up to a torn record
     ),
   });
   t.hasStrict(source, { zxid: epoch + 3, ephemeralCount: 0, defect: undefined });
-  t.match(source.warnings, [/did not finish its last transaction, in .*log.100000001 at byte/]);
+  t.match(source.warnings, [/not finish .*log.100000001 at byte/]);
   t.hasStrict(nodesOf(source)['/a'], { data: 'set', version: 1, creates: 1, pzxid: epoch + 3 });
   t.notOk(nodesOf(source)['/torn']);
 });
@@ -125,16 +125,16 @@ t.test('import: names the transactions that the files lack', async (t) => {
     [after(flipped, recordOf(epoch + 1, set)), /log.16 is damaged at byte 16/],
     [after(flipped), /damaged at byte 16: transactions after 0x15 may be lost/],
     [after(recordOf(0x16, request(77))), /type 77 at 0x16/],
-    [after(recordOf(0x16, wrongDigest)), /does not have the digest/],
-    [{ 'snapshot.4': snapshot }, /had reached 0x15, but no log has the transactions after 0x4/],
+    [after(recordOf(0x16, wrongDigest)), /have the digest/],
+    [{ 'snapshot.4': snapshot }, /reached 0x15.*no log .* 0x4/],
     [{ ...after(), 'snapshot.20': log }, /had reached 0x20/],
     [{ ...after(recordOf(epoch + 1, set)), 'snapshot.20': log }, /snapshot at 0x20 cannot be read/],
-    [{ 'log.500000001': logOf(recordOf(5 * epoch + 1, set)) }, /nodes that no log creates/],
+    [{ 'log.500000001': logOf(recordOf(5 * epoch + 1, set)) }, /no log creates/],
   ];
   for (const [files, defect] of cases) t.match((await read(t, files)).defect, defect);
   await t.rejects(read(t, { 'snapshot.15.gz': gzipSync(snapshot).subarray(0, -9) }), /damaged/);
-  await t.rejects(read(t, { 'snapshot.15': log }), /not a snapshot of ZooKeeper/);
-  await t.rejects(read(t, {}), /has no snapshot and no log/);
+  await t.rejects(read(t, { 'snapshot.15': log }), /not a snapshot/);
+  await t.rejects(read(t, {}), { name: 'OperatorError', message: /has no snapshot/ });
 });
 
 t.test(

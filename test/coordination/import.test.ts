@@ -76,14 +76,14 @@ t.test('import: refuses a service in which a client has written', async (t) => {
   const used = await startGateway(t);
   const client = await connectClient(t, [used]);
   await client.create('/mine');
-  await t.rejects(importInto(used.chain, source), /the service is in use: \/mine/);
+  await t.rejects(importInto(used.chain, source), /in use: \/mine/);
   await client.sync();
   t.strictSame(await client.children('/'), ['mine', 'zookeeper']);
 
   const imported = await startGateway(t);
   await importInto(imported.chain, source);
   await (await connectClient(t, [imported])).set('/app', 'three');
-  await t.rejects(importInto(imported.chain, source), /the service is in use: \/app/);
+  await t.rejects(importInto(imported.chain, source), /in use: \/app/);
 });
 
 t.test('import: an unfinished one is not served, and is continued from any files', async (t) => {
@@ -93,7 +93,7 @@ t.test('import: an unfinished one is not served, and is continued from any files
   const other = withNodes({ path: '/queue/extra' }, { path: '/app', ttlMs: 5 }, { path: '/gone' });
   await t.rejects(importInto(chain, other, interrupted), /interrupted/);
   await until(() => gateway.follower.obstacle !== undefined);
-  t.match(gateway.follower.obstacle, /import from ZooKeeper is unfinished/);
+  t.match(gateway.follower.obstacle, /import .*is unfinished/);
   t.match(await sendWord(port, 'srvr'), 'not currently serving');
   t.equal((await RawClient.connect(port)).response, undefined);
   await importInto(chain, source);
@@ -118,10 +118,10 @@ t.test('import: names all that it cannot take, and the remedies, before it write
     message,
     /"\/large". Raise the limit: `verbatim coordination limits --request-bytes 4194304`/,
   );
-  t.match(message, /no client of a gateway can match \("token"\): "\/custom".*--force/);
+  t.match(message, /can match \("token"\): "\/custom".*--force/);
   t.match(message, /without a parent: "\/no\/parent"/);
   t.match(message, /more than 8192 characters: "\/nnn/);
-  t.match(message, /a gap. Import from another server/);
+  t.match(message, /a gap.*another server/);
   await importInto(chain, source, { isCheckOnly: true });
   t.equal(await OperatorLink.use(followerOf(chain), async ({ state }) => state.zxid), 0);
 

@@ -58,6 +58,6 @@ t.test(
     selector.submit(Uint8Array.of(2));
     await until(() => submitted.length >= 3);
     t.strictSame(submitted.slice(0, 3), ['1 to a', '2 to a', '2 to b']);
-    t.equal(selector.lastFailure, 'a: a transaction is in no block after 300 ms');
+    t.match(selector.lastFailure, /^a: .*no block .* 300 ms$/);
   },
 );

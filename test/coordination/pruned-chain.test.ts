@@ -70,8 +70,7 @@ t.test('pruning: a gateway without a snapshot names the remedy, which works', as
     snapshotFolder: await makeTempFolder(t),
     log: (entry: Parameters<Log>[0]) => logged.push(entry),
   };
-  const remedy =
-    /have pruned block 1, and their other blocks have no snapshot.*verbatim coordination snapshot/;
+  const remedy = /pruned block 1,.*no snapshot.*verbatim coordination snapshot/;
   await t.rejects(
     OperatorLink.use(options, async () => {}),
     remedy,

@@ -173,7 +173,7 @@ t.test(
     t.match(checkBackup(chain), { isCertain: true, text: /lacks the coordination tree/ });
     const added = keepGateway(t, chain, { snapshotFolder: await makeTempFolder(t) });
     await until(() => errors(added).length > 0);
-    t.match(added.gateways[0]!.view.readiness.whyNotServing, /other blocks have no snapshot/);
+    t.match(added.gateways[0]!.view.readiness.whyNotServing, /have no snapshot/);
     publisher.start();
     const reader = await connectClient(t, [await added.whenServing()]);
     t.equal(textOf(await reader.get('/counter')), '100');

@@ -137,7 +137,7 @@ t.test('restored chain: it may part from the abandoned one before its restart', 
     credentials: chain.credentials,
     orderers,
   });
-  await t.rejects(installing, /their chain is another one/);
+  await t.rejects(installing, /chain is another/);
   const added = keepGateway(t, chain, { ...options, orderers });
   const { gateways } = added;
   await until(

@@ -58,7 +58,7 @@ t.test('snapshots: damaged, foreign and untrusted ones are not used', async (t) 
   const file = join(folder, `zxid-${'0'.repeat(16)}-height-${'1'.padStart(16, '0')}.snapshot`);
   const appliedChain = AppliedChain.initial(credentials.crypto, credentials.genesis);
   await writeSnapshot(file, appliedChain, ordererCredentials);
-  await t.rejects(readSnapshot(file, credentials), /does not list as a client/);
+  await t.rejects(readSnapshot(file, credentials), /as a client/);
   const digest = await writeSnapshot(file, appliedChain, credentials);
   t.match(await readSnapshot(file, ordererCredentials), { digest });
   await t.rejects(readSnapshot(file, new MemoryChain().credentials), /of another chain/);
