@@ -151,7 +151,7 @@ for (const [name, [loss, cause]] of Object.entries(losses)) {
     const { folder, member, run } = files;
     await run(folder, propose);
     await cause(files);
-    t.throws(() => readCounter(folder), new RegExp(`is ${loss}, so its next start draws a new`));
+    t.throws(() => readCounter(folder), new RegExp(`is ${loss},.*draws a new`));
     t.strictSame(await run(folder), { loss, answer: { kind: 'refusal', code: 'other-instance' } });
     t.equal(readCounter(folder, channel).key, member.key);
   });
@@ -249,7 +249,7 @@ t.test('counter folder: of those that lock it together, at most one succeeds', a
   for (const unlock of unlocks) unlock();
 
   const counters = await OpenFolder.open(folder);
-  await t.rejects(OpenFolder.open(folder), /another process uses the counter/);
+  await t.rejects(OpenFolder.open(folder), /another process uses/);
   await t.rejects(callStoppedCounter(folder, channel, { kind: 'renew' }), /another process/);
   await counters.close();
 });

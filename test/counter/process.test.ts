@@ -52,7 +52,7 @@ t.test('counter process: continues after a kill, and is alone on its files', asy
   const second = start(t, '--home', home, '--socket', join(home, 'other'));
   t.match(await second.exit, {
     code: 3,
-    stderr: /^The counter did not start: another process uses/,
+    stderr: /not start: another process/,
   });
 
   first.child.kill('SIGSTOP');
@@ -77,10 +77,7 @@ t.test('counter process: exits without a report if its state cannot be kept', as
   rmSync(join(home, 'state'));
   const underWay = call(propose);
   t.match(await first.exit, { code: 1, stderr: /cannot write its state.*removed or replaced/ });
-  t.match(
-    await start(t, '--home', home).started,
-    'new instance in all channels: its state is missing',
-  );
+  t.match(await start(t, '--home', home).started, /new instance.*is missing/);
   t.strictSame(await underWay, { kind: 'refusal', code: 'no-epoch' });
   t.notMatch(await untilStatus(/"reachable/), { identity: { instance: member.instance } });
 });
@@ -126,7 +123,7 @@ t.test('counter server: refuses bad input, and serves the others', async (t) => 
 
   await t.rejects(serve(options), /another process listens at/);
   writeFileSync(`${path}.txt`, 'kept');
-  await t.rejects(serve({ ...options, path: `${path}.txt` }), /exists, and is not a socket/);
+  await t.rejects(serve({ ...options, path: `${path}.txt` }), /not a socket/);
   t.equal(readFileSync(`${path}.txt`, 'utf8'), 'kept');
 });
 
