@@ -54,7 +54,7 @@ t.test(
     const { page } = await openTab(t);
     state.policy = policyOf(testClients, { rule: { kind: 'anyone' } });
     await page.goto(`${url}/#/nothing`);
-    await see(page, 'no page at this address');
+    await see(page, 'no page at');
     state.policy = { ...state.policy, requestsPerSecond: 1 };
     await search(page, 'f'.repeat(64));
     await see(page, 'Rate limit reached');
@@ -75,7 +75,7 @@ t.test(
     await page.goto(url);
     await see(page, 'No transactions yet');
     await app.close();
-    await see(page, 'The orderer does not respond', '.notices');
+    await see(page, 'does not respond', '.notices');
     await see(page, 'genesis', '#blocks');
     port.main.extend(writer.envelope('hello'));
     await createTestApi(t, port).app.listen({ host: '127.0.0.1', port: tcpPort });

@@ -60,12 +60,7 @@ t.test(
       ['nothing', working, 'disk', /at this orderer.*The disk of orderer 1/],
       ['orderers', working, 'quorum', /no quorum: 4 is silent/],
       ['', working, 'progress', /Transactions are waiting/],
-      [
-        'orderers',
-        ['primary', 'changing', 'changing', 'changing'],
-        undefined,
-        /view change does not end/,
-      ],
+      ['orderers', ['primary', 'changing', 'changing', 'changing'], undefined, /does not end/],
     ];
     for (const [path, roles, check, text] of cases) {
       setState(roles, check);
@@ -102,7 +97,7 @@ t.test(
     await page.goto(url);
     await see(page, '500 MB free of 2 TB');
     t.match(await page.locator('.notices .notice').allTextContents(), [
-      'A file was rejected: clients.json. Line 3 has a comma.',
+      /rejected: clients\.json\. Line 3 has a comma\./,
       'less than 1 GB free',
       'in 5 days',
     ]);

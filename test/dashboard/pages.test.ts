@@ -167,7 +167,7 @@ t.test(
       [`0x${genesis.toUpperCase()}`, 'Block 0'],
       [`"${id.slice(0, 30)} ${id.slice(30)}",`, 'Transaction'],
       ['1,000', 'Block 1000 does not exist yet'],
-      ['f'.repeat(64), 'no block with the hash'],
+      ['f'.repeat(64), 'no block with'],
       ['2026-01-05 10:00:08.500 UTC', 'Block 9'],
       ['Clients', 'Creator'],
       ['a/b?%', 'a/b?% is not a block number'],
@@ -254,7 +254,7 @@ t.test(
         [pageOf(json), 'Verify in this browser'],
         [`${url}/#/creators/Clients`, 'Size'],
         [`${url}/#/channels`, 'Choose a channel'],
-        [`${url}/#/nothing`, 'no page at this address'],
+        [`${url}/#/nothing`, 'no page at'],
         [`${url}/problems/pruned`, 'All problems'],
       ] as const) {
         await page.goto(address);

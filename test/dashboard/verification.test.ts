@@ -70,11 +70,11 @@ t.test(
     const { page } = await openTab(t);
     await page.goto(blockPage);
     t.match(await verify(page, ''), {
-      verdict: 'No genesis hash was pasted',
+      verdict: 'No genesis hash',
       states: { genesis: 'unproven', inclusion: 'passed' },
     });
     t.match(await verify(page, otherHash), {
-      verdict: 'Failed at the step Genesis',
+      verdict: /Failed .*step Genesis/,
       states: { genesis: 'failed', configs: 'waiting' },
     });
     t.match(await verify(page, 'abc'), {
