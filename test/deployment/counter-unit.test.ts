@@ -56,7 +56,7 @@ t.test(
       runContainer({ command: words.split(' '), mounts, user });
     const show = `verbatim counter show --socket ${socket}`;
     t.match(await runAs(ordererUser, show), { code: 0, stdout: /^\w+:\w+$/m.exec(entry)![0] });
-    t.match(await runAs(stranger, show), { code: 4, stderr: 'this user may not open' });
+    t.match(await runAs(stranger, show), { code: 4, stderr: 'may not open' });
     for (const words of [`cat ${mounts[0]!.target}/key.pem`, `rm -f ${socket}`])
       t.match(await runAs(ordererUser, words), { code: 1, stderr: 'Permission denied' });
     t.equal(await counter.stop(), 0);

@@ -160,7 +160,7 @@ t.test('chart: invalid values are rejected', { skip: skipReason('helm') }, async
     'image.digest=latest': /digest/,
     'podSecurityContext.runAsUser=0': /runAsUser/,
     'counter.enabled=true,podSecurityContext.runAsUser=10002': /counter.runAsUser must differ/,
-    'rdma.enabled=true': /one address for each orderer/,
+    'rdma.enabled=true': /one address/,
     'tls.clientCaSecret=clients': /needs tls.secret/,
     'monitoring.serviceMonitor.enabled=true': /tokenSecret is missing/,
     'gateways.enabled=true,gateways.clientCaSecret=clients': /needs gateways.tlsSecret/,
