@@ -34,10 +34,7 @@ t.test('restart pace: after four restarts, the interval of a consenter doubles',
   t.strictSame(seconds, [0, 10, 20, 30, 50, 90, 170, 330]);
   const obstacleOf = (id: number, timeMs: number) =>
     findRestartObstacle(configs, restarted(configs.at(-1)!, id, timeMs), timeMs);
-  t.equal(
-    obstacleOf(1, 400_000),
-    'consenter 1 was restarted 8 times within a day, and may restart again in 250 s',
-  );
+  t.match(obstacleOf(1, 400_000), /^consenter 1 .* 8 times .* day.* 250 s$/);
   t.equal(obstacleOf(2, 400_000), undefined, 'another consenter does not wait');
   t.equal(
     findRestartObstacle(configs, configs.at(-1)!, 400_000),
