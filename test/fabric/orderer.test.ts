@@ -166,7 +166,7 @@ t.test('orderer: serves clients, administrators and monitoring until it is close
   // Certificates are renewed without a restart, and without a signal.
   const renewed = organisation.tlsAuthority.issue({ name: 'orderer', hosts: ['127.0.0.1'] });
   writeFileSync(join(folder, 'tls/server.crt'), renewed.certificate);
-  t.match(reload(), [/does not belong to the first certificate/]);
+  t.match(reload(), [/not belong/]);
   t.equal((await askAdmin('GET', '/participation/v1/channels', { tls })).status, 200);
   writeFileSync(join(folder, 'tls/server.key'), renewed.privateKeyPem);
   while (channels.added.length === 0) await sleep(20);

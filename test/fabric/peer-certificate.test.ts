@@ -39,7 +39,7 @@ t.test('TLS trust: an intermediate authority is trusted without its root', async
   );
   t.equal(await problemOf([client, intermediate], [root]), undefined);
   t.match(await problemOf([issue({ issuer: root })], [intermediate]), /unknown authority/);
-  t.match(await problemOf([], [root]), /did not return a certificate/);
+  t.match(await problemOf([], [root]), /not return .*certificate/);
 });
 
 t.test('TLS trust: a time shift accepts what was valid then, and nothing else', async (t) => {

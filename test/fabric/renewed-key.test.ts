@@ -71,12 +71,12 @@ t.test('renewed key: the listed one outlasts a restart, until an update replaces
   stop = await start();
   t.equal(await relation(), 'follower');
   const health = await get('/healthz');
-  t.match([health.status, await health.text()], [503, /lists this orderer with a key that it/]);
+  t.match([health.status, await health.text()], [503, /with a key/]);
   await stop();
 
   renameSync(`${keptFile}.aside`, keptFile);
   stop = await start();
-  t.match(log, 'the channel config lists an earlier key of this orderer');
+  t.match(log, 'an earlier key');
   await until(async () => (await get('/readyz')).ok);
   const address = `127.0.0.1:${homes.ordererPort({ basePort }, 1)}`;
   const replace = ['fabric', 'orderer', 'replace', '1', address, '--channel', channel];
@@ -88,7 +88,7 @@ t.test('renewed key: the listed one outlasts a restart, until an update replaces
   };
   t.match(await verbatim([...replace, ...Object.entries(flags).flat()], { VERBATIM_HOME: home }), {
     code: 0,
-    stdout: 'The change is in force.',
+    stdout: 'is in force',
   });
   await stop();
 

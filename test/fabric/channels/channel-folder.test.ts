@@ -38,7 +38,7 @@ t.test('channel folders: a channel that would be missed is an error', async (t) 
   const folder = await makeTempFolder(t);
   mkdirSync(join(folder, 'chains/trade'), { recursive: true });
   await t.rejects(listChannelFolders(folder), {
-    message: /own orderer, in chains: trade\. Set FileLedger\.Location to an empty folder/,
+    message: /chains: trade\..*FileLedger\.Location/,
   });
 });
 

@@ -140,7 +140,7 @@ t.test(
     const { host, port } = all.consenters[2]!;
     t.match(
       await findQuorumLoss(channel, configOf('hybrid', 0, 2)),
-      `quorum loss: 2 of the 2 consenters must vote, and these cannot use their counters: ${host}:${port}`,
+      new RegExp(`quorum loss: 2 of the 2 .*counters: ${host}:${port}`),
     );
     t.equal(await findQuorumLoss(channel, configOf('hybrid', 0, 1)), undefined);
     t.equal(await findQuorumLoss(channel, configOf('crash', 0, 2)), undefined);

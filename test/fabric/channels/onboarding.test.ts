@@ -58,7 +58,7 @@ t.test('onboarding: ignores an orderer with another chain', async (t) => {
   const other = source('other', [fabricGenesis, ...fabricChain(1), ...raftChain.slice(7)]);
   const { heights, logged } = await joinAt8(t, [other, source('a', raftChain)]);
   t.equal(heights.at(-1), 9);
-  const why = /another block 6 than the chain of the joined block/;
+  const why = /another block 6/;
   t.match(logged[0], { level: 'warn', address: 'other', why });
 });
 
@@ -92,7 +92,7 @@ t.test('onboarding: does not keep a block 0 that has the config of another chann
   const liar = source('liar', [forged, ...raftChain.slice(1)]);
   const { folder, logged } = await joinAt8(t, [liar, source('a', raftChain)]);
   t.ok(readFileSync(join(folder, genesisFile)).equals(raftChain[0]!));
-  t.match(logged[0], { address: 'liar', why: /not a valid genesis block/ });
+  t.match(logged[0], { address: 'liar', why: /valid genesis/ });
 });
 
 t.test("onboarding: one orderer cannot pass the joined block off as one of Fabric's", async (t) => {

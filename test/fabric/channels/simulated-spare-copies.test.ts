@@ -4,7 +4,11 @@ import type { ItemResult } from '../../../api/port.ts';
 import { toHex } from '../../../base/text.ts';
 import type { OrderResult } from '../../../fabric/channels/channel.ts';
 import { orderResult } from '../../../fabric/channels/order-result.ts';
-import { type OrderList, pendingBytesMax } from '../../../fabric/channels/pending-orders.ts';
+import {
+  type OrderList,
+  pendingBytesMax,
+  tooManyPending,
+} from '../../../fabric/channels/pending-orders.ts';
 import { orderUnlessCarried, SpareCopies } from '../../../fabric/channels/spare-copies.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { computeEnvelopeId, encodeList } from '../../../ledger/envelope.ts';
@@ -147,7 +151,7 @@ t.test('spare copies: the envelopes that wait behind one are bounded', async (t)
   answers[0]!(accepted);
   await first;
   const follower = order(pendingBytesMax);
-  t.strictSame(await order(), { kind: 'unavailable', why: 'too many transactions are under way' });
+  t.strictSame(await order(), { kind: 'unavailable', why: tooManyPending });
   answers[1]!(accepted);
   t.strictSame(await Promise.all([second, follower]), [accepted, accepted]);
 });

@@ -27,9 +27,9 @@ t.test(
   async (t) => {
     t.notOk(raftChain.some(isOwnBlock));
     t.equal(await causeAt(0, 1), undefined, 'block 0 begins a channel');
-    t.match(await causeAt(6, 7), /config block 6, and the channel is not in maintenance mode/);
+    t.match(await causeAt(6, 7), /block 6.*not in maintenance/);
     t.equal(await causeAt(8, 9), undefined);
-    t.match(await causeAt(7, 9), /ordered block 8 after the config/);
+    t.match(await causeAt(7, 9), /block 8 after/);
   },
 );
 

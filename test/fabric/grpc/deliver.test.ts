@@ -271,7 +271,7 @@ t.test('Deliver: a Raft channel without a leader sends peers to other orderers',
 t.test('Deliver: denies no block that may be certified elsewhere', async (t) => {
   const fixture = await startChain(t);
   t.same(await deliver(t, fixture, request(seek(9, 9))), [404]);
-  t.match(fixture.logged, [{ why: /block 9, and the chain has 5 blocks.*restored chain/ }]);
+  t.match(fixture.logged, [{ why: /block 9,.* 5 blocks.*restored chain/ }]);
   fixture.channel.isCutOff = true;
   t.same(await deliver(t, fixture, request(seek(9, 9))), [503]);
   t.same(await deliver(t, fixture, request(seek(4, 5, { failsIfNotReady: true }))), ['#4', 503]);

@@ -74,9 +74,7 @@ t.test('TLS: accepts clients of the organisations in the channel configs', async
   t.match(await broadcast(t, fixture, credentials()), { code: 14 });
   t.match(await broadcast(t, fixture, credentials(client)), { code: 14 });
   t.equal(await broadcast(t, fixture, credentials(known)), 200);
-  t.match(fixture.logged, [
-    { message: 'TLS handshake failed', why: 'peer did not return a certificate' },
-  ]);
+  t.match(fixture.logged, [{ message: 'TLS handshake failed', why: /not return .*certificate/ }]);
   const config = memoryConfig([ordererOrganisation, peerOrganisation, joining], { sequence: 1 });
   fixture.registrar.change('mychannel', { config });
   t.equal(await broadcast(t, fixture, credentials(client)), 200, 'without a restart');

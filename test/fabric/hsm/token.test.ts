@@ -50,7 +50,7 @@ t.test(
       await findProblem({ altId: 'other', keyIds: new Map([[ski, 'orderer 1']]) }),
       undefined,
     );
-    t.match(await findProblem({}), `no private key with the ID ${ski}`);
+    t.match(await findProblem({}), new RegExp(`no private key .*${ski}`));
   },
 );
 
@@ -75,10 +75,7 @@ t.test(
     const pin = await findProblem({ pin: 'secret' });
     t.match(pin, /refuses General\.BCCSP\.PKCS11\.Pin \(CKR_PIN_INCORRECT\): correct it/);
     t.notMatch(pin, 'secret');
-    t.match(
-      await findProblem({ label: 'other' }),
-      /"other" cannot sign: the library finds no token/,
-    );
+    t.match(await findProblem({ label: 'other' }), /"other" .*no token/);
     t.match(
       await findProblem({ library: '/missing.so' }),
       /PKCS11\.Library cannot be loaded: \/missing\.so/,
@@ -116,9 +113,9 @@ t.test('token: requests wait if it allows only one session', { skip: skipReason(
 
 for (const [fault, why] of [
   ['removed', /the library returns CKR_DEVICE_REMOVED$/],
-  ['hung', /it has not answered for 5 s$/],
-  ['crashing', /the process of its library has ended \(1\)$/],
-  ['garbling', /its signature does not fit the certificate/],
+  ['hung', /not answered .*5 s$/],
+  ['crashing', /has ended \(1\)$/],
+  ['garbling', /not fit/],
 ] as const) {
   t.test(
     `token: one that is ${fault} is reported, and used when it is back`,

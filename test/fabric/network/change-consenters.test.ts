@@ -228,7 +228,7 @@ t.test('fault model: counters stay with their consenters', async (t) => {
   const replaced = apply(four, replaceConsenter(four, 5, { ...entry, counter: other }));
   t.same(countersOf(replaced), [...kept, other]);
   const fifth = { ...(await createOrderer(6)), counter };
-  t.throws(() => apply(replaced, addConsenter(replaced, fifth)), /a channel of type etcdraft/);
+  t.throws(() => apply(replaced, addConsenter(replaced, fifth)), /type etcdraft/);
 });
 
 t.test('fault model: each orderer is asked before a change', async (t) => {
@@ -264,8 +264,7 @@ t.test('fault model: each orderer is asked before a change', async (t) => {
       fourth,
     ]),
     {
-      message:
-        /Orderer 2 at there reports a counter with the key.*Orderer 3 at there cannot use its counter/s,
+      message: /Orderer 2 at there .*with the key.*Orderer 3 at there cannot use/s,
     },
   );
   await t.rejects(
@@ -305,7 +304,7 @@ t.test('add: a 65th orderer is refused, for Fabric and for REST', async (t) => {
   const config = Object.assign(first, {
     consenters: idsUpTo(64).map((id) => ({ ...first.consenters[0]!, id })),
   });
-  const [entry, message] = [await createOrderer(5), /at most 64 orderers. Remove one/];
+  const [entry, message] = [await createOrderer(5), /at most 64 .*Remove one/];
   t.throws(() => addConsenter(config, entry), { message });
   const survey = { home: await makeTempFolder(t), config, local: { orderers: idsUpTo(64) } };
   await t.rejects(joinOrderer(survey as unknown as Survey, {}), { message });

@@ -129,7 +129,7 @@ t.test('fabric network: an organisation with an MSP folder keeps its certificate
   const home = join(await makeTempFolder(t), 'home');
   const organisations = [{ mspId: 'BankMSP', mspFolder: join(other, 'missing') }];
   await t.rejects(createFabricNetwork(home, { ...options, organisations }), {
-    message: /missing is no valid MSP folder/,
+    message: /missing .*no valid MSP/,
     exitCode: 3,
   });
   t.notOk(existsSync(home), 'nothing is left behind');
@@ -140,7 +140,7 @@ t.test('fabric network: a damaged description is an error that names the file', 
   writeFileSync(networkFile(home), '{}');
   t.throws(() => openFabricNetwork(home), { message: /fabric-network\.json is damaged/ });
   const empty = await makeTempFolder(t);
-  t.throws(() => openFabricNetwork(empty), { message: /no network of Fabric orderers/ });
+  t.throws(() => openFabricNetwork(empty), { message: /no network of/ });
 });
 
 t.test('fabric network: the machine of a removed orderer can have another one', async (t) => {

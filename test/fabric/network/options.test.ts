@@ -59,7 +59,7 @@ t.test('fabric network options: an address has a port', async (t) => {
   t.strictSame(parseAddress('10.0.0.5:1'), { host: '10.0.0.5', port: 1 });
   t.strictSame(parseAddress('[fd00::5]:7050'), { host: 'fd00::5', port: 7050 });
   for (const text of ['x', 'x:', ':1', 'x:0', 'x:65536', 'fd00::5:7050', '[x]:1', 'a b:1']) {
-    t.throws(() => parseAddress(text), { message: /is not an address with a port/ }, text);
+    t.throws(() => parseAddress(text), { kind: 'usage', message: /host:port/ }, text);
   }
 });
 

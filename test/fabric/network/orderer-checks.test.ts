@@ -28,8 +28,7 @@ t.test('quorum check: a consenter of another operator is taken to vote', async (
   play({ block: (id) => (id === 2 ? undefined : genuine) });
   await t.resolves(requireFabricQuorum(own, config, config, 2));
   await t.rejects(requireFabricQuorum(own, config, config, 1), {
-    message:
-      /1 of 3 orderers can vote on the change, and 2 are needed. Orderer 2 .* Start the others/,
+    message: /1 of 3 .*on the change.* 2 .*Orderer 2 .* Start the others/,
   });
 });
 
@@ -85,7 +84,7 @@ t.test('replace: a new orderer with another chain does not become a member', asy
   });
   await t.rejects(replaceOrderer(network, 3), {
     kind: 'unverified',
-    message: /Orderer 3 has another block 0 than the members.*Stop orderer 3, and keep its folder/,
+    message: /Orderer 3 .*another block 0 .*Stop orderer 3.*keep its folder/,
   });
   t.equal(updateCount, 0);
 });

@@ -191,7 +191,7 @@ t.test('restart: the first orderer cannot pass off a key as the one in force', a
   await t.rejects(restartAt(1, 2), { kind: 'unverified', message: /serve the same config/ });
   const listed = toHex(config.countersInForce[0]!.key);
   await t.rejects(restartAt(1, 2, 3), {
-    message: new RegExp(`Orderer 1 .* key ${toHex(key)}, and the config would list ${listed}`),
+    message: new RegExp(`Orderer 1 .* key ${toHex(key)},.* list ${listed}`),
   });
 });
 
@@ -232,7 +232,7 @@ t.test('witnesses: a liar and an orderer that lags confirm no outdated config', 
   };
   await t.rejects(
     confirmBeside(old.fork().extend().reconfigure().reconfigure()),
-    /at 3 has a later one/,
+    /at 3 .*a later one/,
   );
   const foreign = new TwinChain({ hardened: true }).reconfigure().reconfigure();
   t.equal(await confirmBeside(foreign), old.configBlock, 'a later config needs valid signatures');

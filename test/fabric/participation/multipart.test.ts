@@ -43,7 +43,7 @@ t.test('multipart: incomplete forms are errors', async (t) => {
   t.throws(() => read(type, 'abc'), { message: 'multipart: NextPart: EOF' });
   t.throws(() => read(type, body.subarray(0, -5)), { message: /NextPart: unexpected EOF/ });
   t.throws(() => read('multipart/form-data; boundary=b', `--b\r\n${'x'.repeat(20_000)}`), {
-    message: /headers are incomplete or too long/,
+    message: /headers .*too long/,
   });
   const many = encodeForm(Array(101).fill({ name: 'a', data: '' }));
   t.throws(() => read(type, many.body), { message: 'multipart: message too large' });

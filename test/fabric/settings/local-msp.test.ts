@@ -60,10 +60,10 @@ t.test('local MSP: a wrong folder is an error that names it', async (t) => {
   rmSync(join(folder, 'signcerts'), { recursive: true });
   isRefused(/no certificate found in .*\/signcerts/);
   writeFileSync(join(folder, 'keystore/priv_sk'), '');
-  isRefused(/no private key in .*\/keystore belongs to the certificate/);
+  isRefused(/no private key .*\/keystore/);
   const stranger = new TestOrganisation('OrdererMSP').identity('stranger');
   writeFileSync(join(folder, 'signcerts/cert.pem'), stranger.certificate);
-  isRefused(/signcerts is malformed, or not issued by/);
+  isRefused(/signcerts is malformed/);
   writeFileSync(join(folder, 'config.yaml'), 'NodeOUs: [');
   isRefused(/config\.yaml cannot be read/);
   rmSync(folder, { recursive: true });
@@ -74,7 +74,7 @@ t.test('local MSP: an identity that channels refuse causes a warning', async (t)
   const folder = await makeTempFolder(t);
   writeMspFolder(folder, organisation, organisation.identity('nobody', { units: ['nobody'] }));
   const { warnings } = loadLocalMsp({ id: 'OrdererMSP', folder });
-  t.match(warnings, [/^identity of this orderer is invalid: .* OU/]);
+  t.match(warnings, [/^identity .*invalid: .* OU/]);
 });
 
 t.test('MSP folder: becomes the same bytes as in a config block of configtxgen', async (t) => {

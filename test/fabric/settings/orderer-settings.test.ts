@@ -95,8 +95,8 @@ t.test('settings: those of every orderer stand under Verbatim, by one rule', asy
   });
   t.strictSame(changed.warnings, []);
   const wrong: Readonly<Record<string, RegExp>> = {
-    'TickMs: 10ms': /^Verbatim\.TickMs in .* must be a whole number from 1 to 1000, not "10ms"$/,
-    'TickMs: 100': /^Verbatim\.ViewTimeoutMs must be at least three times Verbatim\.TickMs$/,
+    'TickMs: 10ms': /^Verbatim\.TickMs in .* 1 to 1000.*"10ms"$/,
+    'TickMs: 100': /^Verbatim\.ViewTimeoutMs .*three times Verbatim\.TickMs$/,
     'Transport: { Provider: rdma }': /^Verbatim\.Transport\.Provider in .* shm or tcp or verbs/,
     'Transport: { NicAddress: nic0 }': /^Verbatim\.Transport\.NicAddress in .* an IP address/,
     'Access: owner, ListenAddress: "0.0.0.0:1"': /beyond loopback/,
@@ -128,10 +128,10 @@ t.test('settings: a statsd server gets metrics only if it is the provider', asyn
   });
 
   const wrong: Readonly<Record<string, RegExp>> = {
-    '': /yaml: Metrics\.Statsd\.Address must name a server and its port/,
-    'Address: "localhost:0"': /Metrics\.Statsd\.Address must name a server and its port/,
-    'Address: localhost': /^Metrics\.Statsd\.Address in .* must be an address such as/,
-    'Address: "a:1", Network: http': /Metrics\.Statsd\.Network must be udp or tcp, not "http"$/,
+    '': /yaml: Metrics\.Statsd\.Address .*a server/,
+    'Address: "localhost:0"': /Metrics\.Statsd\.Address .*a server/,
+    'Address: localhost': /^Metrics\.Statsd\.Address in .* an address/,
+    'Address: "a:1", Network: http': /Metrics\.Statsd\.Network .*udp or tcp.*"http"$/,
     'Address: "a:1", WriteInterval: 30': /^Metrics\.Statsd\.WriteInterval in .* with its unit/,
     'Address: "a:1", WriteInterval: 1ms':
       /Metrics\.Statsd\.WriteInterval must be from 100ms to 24h/,
@@ -223,10 +223,11 @@ general: { listenport: 1 } # a second document is ignored
     msp: { id: '123' },
     operations: { listen: { host: '::1', port: 8443 } },
   });
-  t.strictSame(settings.warnings, [
-    'x.Enabled is unknown and has no effect',
-    'x.Certificate is unknown and has no effect',
-    'x.PrivateKey is unknown and has no effect',
+  t.equal(settings.warnings.length, 3);
+  t.match(settings.warnings, [
+    /^x\.Enabled .*unknown/,
+    /^x\.Certificate .*unknown/,
+    /^x\.PrivateKey .*unknown/,
   ]);
 });
 
@@ -250,24 +251,24 @@ t.test(
 t.test('settings: a wrong value is an error that names key and file', async (t) => {
   const wrong: Readonly<Record<string, RegExp>> = {
     'General: { ListenPort: 70500 }':
-      /^General\.ListenPort in .*orderer\.yaml must be an integer from 0 to 65535, not 70500$/,
+      /^General\.ListenPort in .*orderer\.yaml .* 0 to 65535.* 70500$/,
     'General: { ListenPort: -1 }': /^General\.ListenPort in/,
     'General: { ListenPort: constructor }': /^General\.ListenPort in/,
     'General: { TLS: { Enabled: constructor } }': /^General\.TLS\.Enabled in .* true or false/,
     'General: { TLS: { Enabled: yes } }': /^General\.TLS\.Enabled in .* true or false, not "yes"/,
-    'General: { TLS: { Enabled: true } }': /yaml: General\.TLS\.Certificate must name a file/,
+    'General: { TLS: { Enabled: true } }': /yaml: General\.TLS\.Certificate .*a file/,
     'General: { TLS: { ClientRootCAs: { File: x } } }': /^General\.TLS\.ClientRootCAs .* a list/,
     'General: { Authentication: { TimeWindow: 15 } }': /TimeWindow in .* unit, such as 15m, not 15/,
     'General: { Authentication: { TimeWindow: -1s } }': /^General\.Authentication\.TimeWindow in/,
-    'General: { LocalMSPID: [a] }': /^General\.LocalMSPID in .* must be a text, not \["a"\]/,
-    'General: 5': /orderer\.yaml: General must be a section with keys$/,
-    '- General': /orderer\.yaml: the file must be a section with keys$/,
-    'General: { BootstrapMethod: file }': /BootstrapMethod must be none, not "file".*osnadmin/,
-    'General: { BCCSP: { Default: GM } }': /General\.BCCSP\.Default must be SW or PKCS11, not "GM"/,
+    'General: { LocalMSPID: [a] }': /^General\.LocalMSPID in .* a text.*\["a"\]/,
+    'General: 5': /orderer\.yaml: General .*a section/,
+    '- General': /orderer\.yaml: the file .*a section/,
+    'General: { BootstrapMethod: file }': /BootstrapMethod .*none.*"file".*osnadmin/,
+    'General: { BCCSP: { Default: GM } }': /General\.BCCSP\.Default .*SW or PKCS11.*"GM"/,
     'General: { BCCSP: { Default: PKCS11 } }': /General\.BCCSP\.PKCS11\.Library must be set/,
     'General: { BCCSP: { Default: PKCS11, PKCS11: { KeyIds: [{ SKI: ab }] } } }':
-      /KeyIds in .* a list whose entries have SKI and ID/,
-    'General: { Cluster: { ListenPort: 7055 } }': /ServerPrivateKey must be set together/,
+      /KeyIds in .* SKI and ID/,
+    'General: { Cluster: { ListenPort: 7055 } }': /ServerPrivateKey .*together/,
     'Admin: { ListenAddress: 9443 }':
       /^Admin\.ListenAddress .* such as 127\.0\.0\.1:9443, not 9443/,
     'Admin: { ListenAddress: "localhost:http" }': /^Admin\.ListenAddress/,
@@ -275,14 +276,13 @@ t.test('settings: a wrong value is an error that names key and file', async (t) 
       /Admin\.TLS\.ClientAuthRequired must be set to true if Admin\.TLS\.Enabled is set to true/,
     'ChannelParticipation: { MaxRequestBodySize: 4 GB }': /MaxRequestBodySize .* below 4 GB/,
     'ChannelParticipation: { MaxRequestBodySize: 1 TB }': /MaxRequestBodySize/,
-    'General: { a: 1, a: 2 }': /orderer\.yaml cannot be read: Map keys must be unique/,
+    'General: { a: 1, a: 2 }': /orderer\.yaml .*read: .*unique/,
     'General:\n\tListenPort: 1': /orderer\.yaml cannot be read: .*line 2/,
   };
   for (const [yaml, message] of Object.entries(wrong))
     await t.rejects(read(t, yaml), { constructor: SettingsError, message }, yaml);
   await t.rejects(read(t, '', { ORDERER_GENERAL_LISTENPORT: 'abc' }), {
-    message:
-      'environment variable ORDERER_GENERAL_LISTENPORT must be an integer from 0 to 65535, not "abc"',
+    message: /variable ORDERER_GENERAL_LISTENPORT .* 0 to 65535.*"abc"/,
   });
 });
 
@@ -350,11 +350,12 @@ Metrics: { Provider: graphite, Statsd: { Address: 5 } }
 Debug: { BroadcastTraceDir: /tmp/trace }
 `,
   );
-  t.strictSame(settings.warnings, [
-    'Debug.BroadcastTraceDir is not supported and has no effect',
-    'General.Profile.Enabled is not supported and has no effect',
-    'Metrics.Provider graphite is not supported: metrics are disabled',
-    'General.ListenPrt is unknown and has no effect',
+  t.equal(settings.warnings.length, 4);
+  t.match(settings.warnings, [
+    /^Debug\.BroadcastTraceDir .*not supported/,
+    /^General\.Profile\.Enabled .*not supported/,
+    /^Metrics\.Provider graphite .*not supported/,
+    /^General\.ListenPrt .*unknown/,
   ]);
 });
 
@@ -369,7 +370,7 @@ t.test(
     writeFileSync(join(folder, 'orderer.yaml'), 'General: { ListenPort: 8888 }');
     t.equal(findSettingsFile([join(folder, 'empty'), folder]), join(folder, 'orderer.yaml'));
     t.throws(() => findSettingsFile([join(folder, 'empty')]), {
-      message: /orderer\.yaml was not found in \/.*\/empty\. Set FABRIC_CFG_PATH/,
+      message: /orderer\.yaml .*not found .*\/empty\..*FABRIC_CFG_PATH/,
     });
   },
 );

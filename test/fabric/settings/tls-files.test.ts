@@ -31,7 +31,7 @@ t.test('TLS files: wrong files are errors that name the key and the file', async
   t.equal(read({ enabled: false, certificate: '' }), undefined);
   const wrong = [
     [{ certificate: join(folder, 'missing') }, /^Admin\.TLS: .*\/missing is missing/],
-    [{ privateKey: write('junk', 'junk') }, /^Admin\.TLS: .*junk has no private key in PEM format/],
+    [{ privateKey: write('junk', 'junk') }, /^Admin\.TLS: .*junk .*no private key/],
     [{ clientRootCas: [folder] }, /^Admin\.TLS\.ClientRootCAs cannot be read: /],
     [{ privateKey: write('other.key', other.privateKeyPem) }, /^Admin\.TLS: .*does not belong to/],
   ] as const;

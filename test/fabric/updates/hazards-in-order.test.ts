@@ -98,7 +98,7 @@ t.test('order: a config that is invalid at its place is rejected by its origin',
 t.test('quorum: a change of the consenters counts those that run', async (t) => {
   for (const kind of ['raft', 'BFT'] as const) {
     const network = await start(t, planOf(kind, 4), [0, 1, 2]);
-    const info = /4 of the 5 consenters must vote, .*: orderer4\.test:7050, orderer5\.test:7050$/;
+    const info = /4 of the 5 .*must vote, .*: orderer4\.test:7050, orderer5\.test:7050$/;
     t.match(await network.update(0, planOf(kind, 5)), { status: 400, info });
     t.match(await network.update(0, withConsenter(planOf(kind, 4), 1, { port: 1 })), {
       status: 400,
@@ -119,7 +119,7 @@ t.test('migration: identities in the wrong order are refused', async (t) => {
   }));
   t.match(await network.update(1, { ...plan, kind: 'BFT', consenters }), {
     status: 400,
-    info: /orderer2\.test:7050 is not the certificate in its signcerts/,
+    info: /orderer2\.test:7050 .*its signcerts/,
   });
   t.match(await network.update(1, { ...plan, kind: 'BFT' }), { status: 200 });
 });

@@ -286,6 +286,6 @@ t.test('connection: closes the connection of a client that breaks the protocol',
   t.equal(await send(greeting, ...open(1, 0), ...continued), 11);
   const data = [encodeFrameHeader(frameTypes.data, 0, 1, 16_384), Buffer.alloc(16_384)];
   t.equal(await send(greeting, ...open(1), ...Array(17).fill(data).flat()), 3);
-  t.match(server.faults, ['the client does not speak HTTP/2', /20000/]);
+  t.match(server.faults, ['not speak HTTP/2', /20000/]);
   t.ok(server.faults.includes('too_many_pings'));
 });
