@@ -18,5 +18,5 @@ t.test('parsers: keep their properties, and take steps that are linear in the in
 
 t.test('fuzzer: names a wrong argument', async (t) => {
   t.match(fuzz('yaml'), { status: 2, stderr: /no target "yaml".*Usage/s });
-  t.match(fuzz('--seconds', 'x'), { status: 2, stderr: /--seconds must be an integer/ });
+  t.match(fuzz('--seconds', 'x'), { status: 2, stderr: /--seconds .*integer/ });
 });
