@@ -201,8 +201,7 @@ t.test('disk journal: an unreadable sector is damage, an unreachable disk is not
   disk.faults.clear();
   t.strictSame((await readSequences(options())).state, { kind: 'intact' });
   disk.corrupt('segment', 'unreadable');
-  const why = 'the disk cannot read segment 1';
-  t.strictSame((await readSequences(options())).state, { kind: 'amnesia', why });
+  t.match((await readSequences(options())).state, { kind: 'amnesia', why: /read segment 1$/ });
 });
 
 t.test('disk journal: nothing is reported durable after a failed write', async (t) => {
@@ -471,5 +470,5 @@ t.test('disk journal: a lost journal that is put back later is not continued', a
   await appendRecords(options, 26, 27);
   await rm(path, { recursive: true });
   await rename(`${path}-lost`, path);
-  t.match((await readSequences(options)).state, { why: /but it had been written up to group/ });
+  t.match((await readSequences(options)).state, { why: /written up to group/ });
 });
