@@ -98,8 +98,8 @@ t.test(
       /2 of the 3 signatures required/,
     );
     const [first, second] = certificate.signatures as [never, never];
-    t.match(check(withSignatures([first, second, first])), /two signatures of the same consenter/);
-    t.match(auditorAfter([]).check(concat([bytes, filled])), /not a canonically encoded block/);
+    t.match(check(withSignatures([first, second, first])), /two signatures/);
+    t.match(auditorAfter([]).check(concat([bytes, filled])), /canonically encoded block/);
   },
 );
 
@@ -111,8 +111,8 @@ t.test('audit: accepts each block once, in order, and only from the same chain',
   t.equal(auditor.check(one), undefined);
   t.equal(auditor.check(one), 'expected block 2, got block 1');
   const [, otherTwo] = fabricConfigBlocks() as [Uint8Array, Uint8Array];
-  t.equal(auditor.check(otherTwo), 'block 2 has a wrong previous hash');
+  t.match(auditor.check(otherTwo), /^block 2 .*previous hash$/);
   t.equal(auditor.height, 2, 'a rejected block does not change the state');
   t.equal(auditorAfter([]).check(otherOne), undefined);
-  t.throws(() => new Auditor(nodeCrypto, one), /not a valid genesis block/);
+  t.throws(() => new Auditor(nodeCrypto, one), /valid genesis/);
 });

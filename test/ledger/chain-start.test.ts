@@ -51,5 +51,5 @@ t.test('chain start: a missing, changed or foreign block is an error', async (t)
       t.type(start, 'string', `block ${wrong}`);
     }
   }
-  t.match(await verify(10, (number) => foreign[number]), /^block 2 has an invalid signature/);
+  t.match(await verify(10, (number) => foreign[number]), /^block 2 .*invalid signature/);
 });

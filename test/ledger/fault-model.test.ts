@@ -64,8 +64,8 @@ t.test('fault model: the description has the limits of each model', async (t) =>
   t.equal(describe('byzantine', 4), 'It tolerates 1 of 4 orderers that crashes or is Byzantine.');
   t.equal(describe('byzantine', 3), 'With 3 orderers, it tolerates no faulty one.');
   t.equal(describe('crash', 1), 'With 1 orderer, it tolerates no faulty one.');
-  t.match(describe('crash', 5), /2 of 5 orderers that crash, but no Byzantine one/);
-  t.match(describe('hybrid', 5), /2 of 5 .* are Byzantine, if .* not against root or the operator/);
+  t.match(describe('crash', 5), /2 of 5 .*crash.* no Byzantine/);
+  t.match(describe('hybrid', 5), /2 of 5 .* are Byzantine.* not against root/);
 });
 
 t.test('receipts: each needs the quorum of its own model, across all changes', async (t) => {

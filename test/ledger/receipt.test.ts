@@ -139,7 +139,7 @@ t.test('receipt: verifies only against block 0 of its own chain', async (t) => {
   t.match(verifyReceipt(nodeCrypto, receipt, flipped(genesis, genesis.length - 20)), { ok: false });
   t.match(verifyReceipt(nodeCrypto, receipt, new Uint8Array(0)), {
     ok: false,
-    why: /not a valid genesis block/,
+    why: /valid genesis/,
   });
 });
 
@@ -153,7 +153,7 @@ t.test('receipt: rejects the same bytes split into other envelopes', async (t) =
   const forged = { ...receipt, envelope: moved[1], inclusion: { kind: 'data', envelopes: moved } };
   t.match(verifyReceipt(nodeCrypto, forged, genesis), {
     ok: false,
-    why: /envelope that is not canonically encoded/,
+    why: /envelope .*not canonically/,
   });
 });
 

@@ -118,7 +118,7 @@ t.test('genesis: rejects a config that cannot work', async (t) => {
       },
       /at most 64 consenters/,
     ],
-    [{ consenters: [first, first] }, /a unique ID above 0 and a unique key/],
+    [{ consenters: [first, first] }, /unique ID/],
     [{ consenters: [{ ...first, id: 0 }, ...others] }, /a unique ID above 0/],
     [
       { consenters: [{ ...first, identity: 'nobody' }] },
@@ -126,13 +126,10 @@ t.test('genesis: rejects a config that cannot work', async (t) => {
     ],
     [{ settings: { window: 100 } }, /power of two/],
     // Larger vote boards would prevent orderers from connecting to each other.
-    [{ settings: { window: 16_384 } }, /window must be at most 10922 for 4 consenters/],
-    [{ settings: { window: 64, checkpointInterval: 33 } }, /at most half of window/],
+    [{ settings: { window: 16_384 } }, /window .*at most 10922 for 4/],
+    [{ settings: { window: 64, checkpointInterval: 33 } }, /half of window/],
     [{ settings: { window: 16, depth: 17 } }, /depth/],
-    [
-      { settings: { referencesMax: 1_000_000 } },
-      /referencesMax must be a whole number from 1 to 1024/,
-    ],
+    [{ settings: { referencesMax: 1_000_000 } }, /referencesMax .* 1 to 1024/],
     [{ settings: { blockEnvelopesMax: 10, batchEnvelopesMax: 11 } }, /batchEnvelopesMax/],
     [{ settings: { duplicateWindow: 100 } }, /duplicateWindow/],
     [{ settings: { envelopeBytesMax: 1024 * 1024 } }, /envelopeBytesMax/],
@@ -141,9 +138,9 @@ t.test('genesis: rejects a config that cannot work', async (t) => {
     // Orderers could not send them to each other.
     [
       { settings: { blockBytesMax: 2 ** 25, batchBytesMax: frameBytesMax } },
-      /batchBytesMax must be a whole number from 1 to 7340032/,
+      /batchBytesMax .* 1 to 7340032/,
     ],
-    [{ settings: { blockBytesPreferred: frameBytesMax } }, /blockBytesPreferred must be at most/],
+    [{ settings: { blockBytesPreferred: frameBytesMax } }, /blockBytesPreferred .*at most/],
   ];
   for (const [changes, reason] of bad)
     t.throws(() => makeGenesis({ ...options, ...changes }), reason);

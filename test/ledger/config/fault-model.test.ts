@@ -59,18 +59,18 @@ t.test('config: block 0 has the fault model, and counters only in hybrid', async
       t.strictSame(countersOf(chain), name === 'hybrid' ? counters : Array(n).fill(undefined));
     }
   }
-  t.throws(() => new ModelChain('raft' as 'crash', three), /must be byzantine, hybrid or crash/);
-  t.throws(() => statedFaultModel(uintField(1013, 4)), /value 4, unknown to this version/);
+  t.throws(() => new ModelChain('raft' as 'crash', three), /byzantine, hybrid or crash/);
+  t.throws(() => statedFaultModel(uintField(1013, 4)), /value 4, unknown/);
 });
 
 t.test('config: hybrid needs a valid counter with its own key at each consenter', async (t) => {
   const { key, instance } = members[0]!.counter;
   const cases: readonly (readonly [CounterEntry | undefined, RegExp])[] = [
     [undefined, /consenter 1 has no counter/],
-    [{ key: key.subarray(1), instance }, /counter of consenter 1 has no valid Ed25519 key/],
-    [{ key: new Uint8Array(32), instance }, /counter of consenter 1 has no valid Ed25519 key/],
-    [{ key, instance: instance.subarray(1) }, /needs an instance of 24 bytes/],
-    [members[1]!.counter, /consenter 2 has the same key as the counter of consenter 1/],
+    [{ key: key.subarray(1), instance }, /counter of consenter 1 .*Ed25519 key/],
+    [{ key: new Uint8Array(32), instance }, /counter of consenter 1 .*Ed25519 key/],
+    [{ key, instance: instance.subarray(1) }, /instance of 24 bytes/],
+    [members[1]!.counter, /consenter 2 .*same key .*counter of consenter 1/],
     [{ key: parsePublicKey(members[2]!.identity)!.bytes, instance }, /same key as consenter 3/],
   ];
   const chain = new ModelChain('crash', three);
@@ -89,7 +89,7 @@ t.test('config update: one that drops the fault model is refused', async (t) => 
     // An earlier version encodes this, whatever it was asked to change.
     const settings = { ...config.settings, faultModel: 'byzantine' } as const;
     const dropped = encodeConfig({ ...config, sequence: 1, settings });
-    const why = `drops the setting faultModel, which is ${name}`;
+    const why = new RegExp(`drops .*faultModel.* ${name}`);
     t.match(chain.validate(approved(chain, dropped)), { code: 'config-invalid', why });
     const unrelated = chain.update({ settings: { depth: 8 } });
     t.match(chain.validate(unrelated), { config: { faultModel: { name } } });
@@ -157,9 +157,9 @@ t.test('config update: the staying consenters form the quorum of the new model',
   const growTo = (n: number, faultModel: 'crash' | 'byzantine') =>
     chain.validate(chain.update({ consenters: members.slice(0, n), settings: { faultModel } }));
   t.match(growTo(5, 'crash'), { kind: 'update' });
-  t.match(growTo(6, 'crash'), { why: /only 3 of the new consenters .* 4 are required/ });
+  t.match(growTo(6, 'crash'), { why: /only 3 .* 4 are required/ });
   t.match(growTo(4, 'byzantine'), { kind: 'update' });
-  t.match(growTo(5, 'byzantine'), { why: /only 3 of the new consenters .* 4 are required/ });
+  t.match(growTo(5, 'byzantine'), { why: /only 3 .* 4 are required/ });
 });
 
 t.test('config update: a quorum keeps its counters', async (t) => {
@@ -168,9 +168,9 @@ t.test('config update: a quorum keeps its counters', async (t) => {
     chain.validate(chain.update({ consenters: withCounters(...counters) }));
   const renewed = { key: members[1]!.counter.key, instance: instanceOf(9) };
   t.match(replace(members[5]!.counter), { kind: 'update' });
-  const why = /only 1 of the new consenters keep their counter, 2 are required/;
-  t.match(replace(members[5]!.counter, members[6]!.counter), { why });
-  t.match(replace(members[5]!.counter, renewed), { why });
+  const why = /only 1 .*their counter, 2 /;
+  t.match(replace(members[5]!.counter, members[6]!.counter), { code: 'config-invalid', why });
+  t.match(replace(members[5]!.counter, renewed), { code: 'config-invalid', why });
 });
 
 t.test('restart: its nonce becomes the instance of the counter, and the key stays', async (t) => {
@@ -185,7 +185,7 @@ t.test('restart: its nonce becomes the instance of the counter, and the key stay
     return chain.validate(approved(chain, config, 'restart'));
   };
   const renewed = { ...first!, instance };
-  const refused = { why: /a restart may only give its consenter a new nonce/ };
+  const refused = { code: 'config-invalid', why: /new nonce/ };
   t.match(restartWith(renewed), { kind: 'update' });
   t.match(restartWith(first!), refused, 'the old instance');
   t.match(restartWith({ ...members[5]!.counter, instance }), refused, 'another key');

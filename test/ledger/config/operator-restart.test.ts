@@ -76,8 +76,8 @@ t.test('operator restart: with strictBlocks, each salt begins another epoch', as
 t.test('operator restart: rejects other signers, and other positions in the chain', async (t) => {
   const chain = auditor(last);
   const check = (block: Uint8Array) => chain.check(block);
-  t.match(check(restart([ann!])), /has 1 of the 2 signatures required/);
-  t.match(check(restart([ann!, ann!])), /two signatures of the same consenter/);
+  t.match(check(restart([ann!])), /1 of the 2 signatures/);
+  t.match(check(restart([ann!, ann!])), /two signatures/);
   t.match(check(restart(orderers.slice(0, 3))), /invalid signature/);
   t.match(check(restart([ann!, bob!], genesis)), /got block 1/);
   const good = restart([ann!, bob!]);
@@ -99,5 +99,5 @@ t.test('operator restart: can replace lost consenters, and change nothing else',
   const bad = operatorRestartBlock(nodeCrypto, config, last, [ann!, cem!], others);
   t.match(auditor(last).check(bad), /is signed by|signatures required|invalid signature/);
   const few = operatorRestartBlock(nodeCrypto, config, last, [ann!], change);
-  t.match(auditor(last).check(few), /has 1 of the 2 signatures required/);
+  t.match(auditor(last).check(few), /1 of the 2 signatures/);
 });

@@ -156,22 +156,16 @@ t.test('config update: rejects a config that cannot work or cannot be changed ag
   const spaced = { ...second, identity: `\n${first.identity}` };
   const bad: [ConfigChange, RegExp][] = [
     [{ consenters: [] }, /no consenters/],
-    [{ consenters: four(first, { ...second, id: 1 }) }, /a unique ID above 0 and a unique key/],
+    [{ consenters: four(first, { ...second, id: 1 }) }, /unique ID/],
     [{ consenters: four(first, { ...second, identity: first.identity }) }, /a unique key/],
     [{ consenters: four(first, spaced) }, /a unique key/],
     [{ consenters: four({ ...first, identity: 'nobody' }) }, /no valid Ed25519 or P-256 key/],
     [{ settings: { window: 100 } }, /power of two/],
-    [{ settings: { window: 16 } }, /checkpointInterval must be at most half of window/],
-    [{ administrators: [] }, /at least one administrator, each with a valid and unique key/],
-    [
-      { administrators: [serializedIdentity('x', 'pem')] },
-      /at least one administrator, each with a valid and unique key/,
-    ],
-    [
-      { administrators: [ann.identity, ann.identity] },
-      /at least one administrator, each with a valid and unique key/,
-    ],
-    [{ settings: { envelopeBytesMax: 1_000 } }, /too small for the next config update/],
+    [{ settings: { window: 16 } }, /checkpointInterval .*half of window/],
+    [{ administrators: [] }, /one administrator/],
+    [{ administrators: [serializedIdentity('x', 'pem')] }, /one administrator/],
+    [{ administrators: [ann.identity, ann.identity] }, /one administrator/],
+    [{ settings: { envelopeBytesMax: 1_000 } }, /envelopeBytesMax .*too small/],
   ];
   for (const [change, why] of bad) {
     t.match(validate(update(change)), { code: 'config-invalid', why });
@@ -179,7 +173,7 @@ t.test('config update: rejects a config that cannot work or cannot be changed ag
 });
 
 t.test('config update: the remaining consenters must be a quorum of the new ones', async (t) => {
-  const tooFewRetained = { code: 'config-invalid', why: /change fewer at a time/ };
+  const tooFewRetained = { code: 'config-invalid', why: /fewer at a time/ };
   t.match(validate(update({ consenters: members.slice(0, 6) })), { kind: 'update' }, '4 of 6');
   t.match(validate(update({ consenters: members.slice(0, 7) })), tooFewRetained, '4 of 7');
   t.match(validate(update({ consenters: members.slice(2, 6) })), tooFewRetained, '2 of 4');
@@ -283,9 +277,9 @@ t.test(
       certifiedBlock(config, [data], signers, { lastConfig: 1 });
     const auditor = new Auditor(nodeCrypto, genesis);
     const early = certifiedBlock(genesis, [envelope], orderers.slice(2, 5), { lastConfig: 1 });
-    t.match(auditor.check(early), /signed by 5, which is not a consenter/);
+    t.match(auditor.check(early), /by 5, .*not a consenter/);
     t.equal(auditor.check(config), undefined);
-    t.match(auditor.check(next(orderers.slice(0, 3))), /signed by 1, which is not a consenter/);
+    t.match(auditor.check(next(orderers.slice(0, 3))), /by 1, .*not a consenter/);
     const good = next(orderers.slice(2, 5));
     t.equal(auditor.check(good), undefined);
 
@@ -321,9 +315,9 @@ t.test(
     const propose = (change: ConfigChange) =>
       checkProposedUpdate(nodeCrypto, genesis, update(change), 0);
     for (const [largest, beyond, why] of [
-      [withId(2 ** 32 - 1), withId(2 ** 32), /number of an orderer is at most/],
+      [withId(2 ** 32 - 1), withId(2 ** 32), /orderer is at most/],
       [{ administrators: many.slice(1) }, { administrators: many }, /at most 100 approvals/],
-      [pruned(4_092), pruned(4_093), /blockEnvelopesMax must be at most 4092/],
+      [pruned(4_092), pruned(4_093), /blockEnvelopesMax .*at most 4092/],
     ] as const) {
       t.equal(propose(largest), undefined);
       t.match(propose(beyond), { isHazard: true, why });

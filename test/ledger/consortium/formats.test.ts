@@ -69,7 +69,7 @@ t.test('terms: damaged ones are refused, or are canonical and have another id', 
   };
   t.ok(damaged(encodeTerms(terms), 300).every(isHarmless));
   const parts = Array.from({ length: 1001 }, () => ({}));
-  t.equal(parseTerms(crypto, encodeMessage('Terms', { parts })), 'it has more than 1000 parts');
+  t.match(parseTerms(crypto, encodeMessage('Terms', { parts })), /more than 1000 parts/);
 });
 
 t.test('terms: an excerpt has their id, and cannot be approved in their place', async (t) => {

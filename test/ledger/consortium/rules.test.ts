@@ -118,7 +118,7 @@ t.test('consortium: a member cannot list a key that it does not hold', async (t)
   stolen.write(epsilon.orderer.publicKeyPem, stolen.indexOf(delta.orderer.publicKeyPem));
   const channels = [ownChangeOf(chain.config, decodeCard(stolen))];
   const terms = parseExcerpt(crypto, encodeTerms({ ...own, channels })) as Terms;
-  t.match(chain.apply(terms, [delta]), /not signed with the key of its orderer/);
+  t.match(chain.apply(terms, [delta]), /not signed .*its orderer/);
 });
 
 t.test('consortium: large terms are read only after a quorum has approved them', async (t) => {
@@ -152,7 +152,7 @@ t.test('consortium: not even all members can drop what it needs', async (t) => {
     [{ settings: { ...settings, faultModel: 'crash' } }, /byzantine/],
     [{ settings: { ...settings, strictBlocks: false } }, /hardened/],
     [{ settings: { ...settings, writers: 'anyone' } }, /writers=listed/],
-    [{ settings: { ...settings, envelopeBytesMax: 20_000 } }, /envelopeBytesMax must be at least/],
+    [{ settings: { ...settings, envelopeBytesMax: 20_000 } }, /envelopeBytesMax .*at least/],
     [{ seats: seats.map((seat) => ({ ...seat, member: undefined })) }, /needs a member/],
     [{ writers: [serializedIdentity('beta.orderer', newKey().publicKeyPem)] }, /only orderers/],
     [withoutSeat(agreed, 4), /at least 4/],

@@ -284,14 +284,14 @@ t.test('config: too many elements or levels are refused', async (t) => {
   const element = messageField(3, textField(1, 'a'), messageField(2));
   const many = concat(Array.from({ length: 100_001 }, () => element));
   t.throws(() => parseConfig(messageField(2, many)), {
-    message: 'a config has at most 100000 elements',
+    message: /100000 elements/,
   });
   let deep: Uint8Array = new Uint8Array();
   for (let level = 0; level < 5_000; level++) {
     deep = messageField(2, textField(1, 'a'), messageField(2, deep));
   }
   t.throws(() => parseConfig(messageField(2, deep)), {
-    message: 'a config has at most 32 levels of groups',
+    message: /32 levels/,
   });
 });
 

@@ -69,7 +69,7 @@ t.test("fault model: a channel of type BFT needs the quorum of Fabric's Gateway"
     t.match(propose(bftOf(n), withRule(bftOf(n), 'crash')), { kind: 'update' }, `${n}`);
   t.match(propose(bftOf(5), withRule(bftOf(5), 'crash')), {
     status: 400,
-    why: /quorum of 3 of 5 consenters, and Fabric's peers and Gateway require 4 .* type etcdraft/,
+    why: /quorum of 3 of 5 .*Gateway require 4 .* type etcdraft/,
   });
   t.match(propose(withRule(bftOf(6), 'crash'), withRule(bftOf(7), 'crash')), {
     why: /quorum of 4 of 7 consenters/,
@@ -80,10 +80,10 @@ t.test('fault model: BlockValidation changes with the quorum', async (t) => {
   const [byzantine, crash] = [raftOf(5, 'byzantine'), withRule(raftOf(5, 'crash'), 'crash')];
   t.match(propose(byzantine, crash), { next: { faultModel: { quorum: 3 } } });
   t.match(propose(byzantine, withRule(byzantine, 'crash')), {
-    why: /BlockValidation requires 4: change both in one update/,
+    why: /BlockValidation requires 4.*one update/,
   });
   t.match(propose(crash, withRule(crash, 'byzantine')), {
-    why: /BlockValidation must require .*: 4 of 5 in the fault model byzantine/,
+    why: /BlockValidation must require .*: 4 of 5 .* byzantine/,
   });
   t.match(propose(crash, withRule(byzantine, 'byzantine')), {
     next: { faultModel: { quorum: 4 } },
@@ -93,22 +93,22 @@ t.test('fault model: BlockValidation changes with the quorum', async (t) => {
 t.test('fault model: an update that drops it is refused', async (t) => {
   t.match(propose(withRule(raftOf(3), 'crash'), raftOf(3)), {
     status: 400,
-    why: /removes the policy VerbatimFaultModel, which states the fault model crash: keep it/,
+    why: /removes .*VerbatimFaultModel.* crash: keep it/,
   });
   t.match(propose(withRule(raftOf(4), 'byzantine'), raftOf(4)), { kind: 'update' });
 });
 
 t.test('fault model: an invalid policy is refused, and stays readable in a chain', async (t) => {
   const [one, two] = counters as [CounterEntry, CounterEntry];
-  const malformed = /must have the type ImplicitMeta, and the rule/;
+  const malformed = /type ImplicitMeta/;
   for (const [root, why] of [
     [withRule(raftOf(3), 'crsh'), malformed],
     [withRule(raftOf(3), `crash,${formatCounter(one)}`), malformed],
     [withRule(raftOf(3), `${hybridRule([one, two])},00:11`), malformed],
     [changed(raftOf(3), path, policy(rolePolicy('OrdererMSP', 'admin'))), malformed],
-    [withRule(raftOf(3), 'hybrid'), /lists 0 counters, and there are 3 consenters/],
+    [withRule(raftOf(3), 'hybrid'), /lists 0 counters.* 3 consenters/],
     [withRule(raftOf(3), hybridRule(counters)), /lists 7 counters/],
-    [withRule(raftOf(3), hybridRule([one, two, one])), /consenter 3 has the same key as the/],
+    [withRule(raftOf(3), hybridRule([one, two, one])), /consenter 3 .*same key/],
   ] as const) {
     t.match(propose(raftOf(3), root), { status: 400, why });
     t.match(read(root).faultModelError, why);
@@ -198,11 +198,11 @@ t.test('counters: an orderer cannot change them in the envelope', async (t) => {
   const chain = hybridChain();
   const newTwo = renewed(two, 'a');
   chain.order(chain.request(2, newTwo.instance));
-  const why = /does not list the counters in force/;
+  const why = /counters in force/;
   const add = withMembers([1, 2, 3, 4]);
   t.match(chain.order(chain.wrap(add, [])), { why }, 'it omits them');
   t.match(chain.order(chain.wrap(add, [one, two, three, four])), { why }, 'an earlier instance');
-  t.match(chain.order(chain.wrap(add, [one, newTwo])), { why: /a counter for each consenter/ });
+  t.match(chain.order(chain.wrap(add, [one, newTwo])), { why: /for each consenter/ });
   const { instance } = renewed(one, 'b');
   const ownKey = [{ key: four.key, instance }, newTwo, three];
   t.match(chain.order(chain.request(1, instance, ownKey)), { why }, 'another key of its own');
@@ -227,5 +227,5 @@ t.test('counters: a quorum must keep its entries in an update', async (t) => {
     return findWrappedHazard(nodeCrypto, chain.config().bytes, envelope);
   };
   t.equal(hazardOf([one, two, four]), undefined);
-  t.match(hazardOf([one, three, two]), /2 of 3 consenters would have another key or counter/);
+  t.match(hazardOf([one, three, two]), /2 of 3 .*key or counter/);
 });

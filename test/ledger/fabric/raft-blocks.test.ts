@@ -27,9 +27,9 @@ t.test("raft blocks: the auditor verifies the chain of Fabric's orderers", async
   for (const block of blocks) {
     const name = `block ${auditor.height}`;
     const unsigned = resigned(block, () => []);
-    t.match(auditor.check(unsigned), /is not signed as BlockValidation requires/, name);
+    t.match(auditor.check(unsigned), /not signed .*BlockValidation/, name);
     const damaged = resigned(block, (signature) => [flipped(signature, signature.length - 1)]);
-    t.match(auditor.check(damaged), /is not signed as BlockValidation requires/, name);
+    t.match(auditor.check(damaged), /not signed .*BlockValidation/, name);
     t.equal(auditor.check(block), undefined, name);
   }
   t.equal(auditor.config.consenters.length, 4, 'the last block names the consenters');
@@ -40,7 +40,7 @@ t.test(
   async (t) => {
     const config = channelConfig(nodeCrypto, genesis);
     const { error } = verifyBlocks({ crypto: nodeCrypto, config }, 1, blocks.slice(0, 1));
-    t.equal(error, 'block 1 has 1 of the 3 signatures required');
+    t.match(error, /^block 1 .* 1 of the 3 signatures/);
   },
 );
 

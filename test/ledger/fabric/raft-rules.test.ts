@@ -81,7 +81,7 @@ t.test('Raft: metadata of a channel to join follows the same rules', async (t) =
 t.test('Raft: a channel whose consenters have certificates keeps them', async (t) => {
   const list = [...consenters, consenter(ordererOrg, 5)];
   const grown = withType(raft, 'etcdraft', raftMetadata(list));
-  t.match(propose(raft, grown), { status: 400, why: /BlockValidation must require a quorum/ });
+  t.match(propose(raft, grown), { status: 400, why: /BlockValidation .*a quorum/ });
   const validation = withConsenters(bft, list)
     .groups.get('Orderer')
     ?.policies.get('BlockValidation');

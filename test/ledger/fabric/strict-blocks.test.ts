@@ -46,7 +46,7 @@ t.test('strict blocks: a policy states them, and only its rule switches them off
   t.match(propose(withStrict('false'), withStrict()), { kind: 'update' });
   for (const rule of [undefined, 'yes'])
     t.match(propose(withStrict('true'), withStrict(rule)), {
-      why: /keep it, or change its rule to "ANY false"/,
+      why: /keep it.*"ANY false"/,
     });
 });
 

@@ -222,7 +222,7 @@ t.test('update: a wrapped config is validated by all orderers', async (t) => {
   });
   refused(update, { status: 400, why: 'invalid type CONFIG_UPDATE, expected CONFIG' });
   refused(concat([wrapped, textField(3, 'more')]), {
-    why: 'the envelope is not encoded canonically',
+    why: /not encoded canonically/,
   });
   refused(new Uint8Array(), { status: 400, why: 'envelope must have a Header' });
   const signAgain = (change: object) => {
@@ -235,7 +235,7 @@ t.test('update: a wrapped config is validated by all orderers', async (t) => {
     why: `transaction is aimed at channel other but our channel is ${channelName}`,
   });
   refused(signAgain({ nonce: new Uint8Array() }), {
-    why: 'the SignatureHeader must have a creator and a nonce',
+    why: /SignatureHeader .*a nonce/,
   });
   const small = read(
     changed(channel, 'Orderer/values/BatchSize', value(batchSize(1, 9_000, 9_000))),

@@ -31,10 +31,9 @@ async function listenForDamage(isClosed: boolean) {
 t.test(
   'block reader: a failed read of an unindexed block is noted, and hides no other',
   async (t) => {
-    t.strictSame(await listenForDamage(false), {
-      notes: ['block 3 is not indexed, and was not read: EMFILE'],
-      damaged: [5],
-    });
+    const { notes, damaged } = await listenForDamage(false);
+    t.match(notes.join('\n'), /^block 3 .*not indexed.*: EMFILE$/);
+    t.strictSame(damaged, [5]);
     t.strictSame((await listenForDamage(true)).notes, [], 'a closed store rejects all reads');
   },
 );

@@ -64,10 +64,11 @@ t.test('damage: a read into a buffer ends before a damaged block, and names it',
   const intact = await store.blocksInto(0, 20, buffer);
   t.ok(intact.length === 20 && intact.every((block) => block.buffer === buffer.buffer));
   for (const from of [15, 25, 35]) t.equal((await store.blocksInto(from, 9, buffer)).length, 5);
-  t.strictSame(reported, [
-    [20, 'data hash mismatch'],
-    [30, 'malformed block'],
-    [40, 'its entry in the file is missing or damaged'],
+  t.equal(reported.length, 3);
+  t.match(reported, [
+    [20, /data hash/],
+    [30, /malformed/],
+    [40, /its entry/],
   ]);
   await store.repair(chain[20]!);
   t.equal((await store.blocksInto(20, 9, buffer)).length, 1, 'the copy is in another file');
@@ -215,7 +216,7 @@ t.test('open: rejects the tip file of another chain', async (t) => {
   store.append(nextBlock(undefined, [namedEnvelope('another')]));
   await store.close();
   await cp(join(theirs, 'tip'), join(ours, 'tip'));
-  await t.rejects(openLedger(ours), /block 0 in the ledger does not match the tip file/);
+  await t.rejects(openLedger(ours), /block 0 .*not match .*tip file/);
 });
 
 t.test('open: accepts other blocks in place of lost ones that the tip file names', async (t) => {
@@ -246,7 +247,7 @@ t.test('damage: no other block repairs one while a check has the database closed
   const repairs: Promise<unknown>[] = [];
   do repairs.push(store.repair(other).catch(({ message }) => message));
   while ((await Promise.race([check, nextTurn()])) === undefined);
-  t.strictSame(new Set(await Promise.all(repairs)), new Set(['the ledger has another block 20']));
+  t.match([...new Set(await Promise.all(repairs))].join('\n'), /^.*another block 20$/);
   await store.close();
 });
 

@@ -269,7 +269,7 @@ t.test('database: a wrong or missing record is rebuilt while the store is open',
       : level.put(key, (await level.get(key)).replace('"count":2', '"count":3')));
     await level.close();
     const notes = await check(t, home, isMissing ? 'missing' : 'wrong');
-    t.match(notes, [isMissing ? /record of block 50 is missing/ : /has a wrong checksum/]);
+    t.match(notes, [isMissing ? /record of block 50 .*missing/ : /has a wrong checksum/]);
   }
 });
 

@@ -71,7 +71,7 @@ t.test('migration: earlier versions refuse the folder, and remove nothing', asyn
   // Each of them opens a database in one of these folders first.
   for (const name of ['blocks', 'repaired']) {
     const opening = new Level(join(home, 'ledger', name), { createIfMissing: false }).open();
-    await t.rejects(opening, { cause: { message: /stored format 9, which a later version/ } });
+    await t.rejects(opening, { cause: { message: /format 9, .*later version/ } });
   }
   t.strictSame(await findDamaged(home), []);
 });

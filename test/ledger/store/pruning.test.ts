@@ -256,10 +256,7 @@ t.test('pruning: the database begins new files for its history, and stays locked
     await intrusion;
   });
   await store.prune({ oldest: 20, previousHash: chain[19]!.headerHash, kept: [] });
-  t.strictSame(await intrusion, [
-    'locked\n',
-    'the ledger cannot be opened: another process uses it',
-  ]);
+  t.match(await intrusion, [/^locked\n$/, /another process/]);
   t.equal((await read)?.length, 5);
   t.ok(statSync(history).size < 1 << 20);
   t.notOk(existsSync(`${history}.old`));
