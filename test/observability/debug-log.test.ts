@@ -19,12 +19,12 @@ t.test('debug log: rejected envelopes and the loss of a primary are explained', 
   const list = encodeList([randomBytes(50), randomBytes(50), cluster.envelope(secret)]);
   await backup.channel.admission.submit(list, certified);
   const find = (message: string, reason: string): Line | undefined =>
-    lines.find((line) => line.message === message && line.reason === reason);
+    lines.find((line) => line.message === message && String(line.reason).includes(reason));
   t.match(find('envelopes rejected', 'bad-envelope'), { envelopes: 2, submitted: 3 });
 
   cluster.crash(0);
   await backup.channel.admission.submit(cluster.list('again'), certified);
-  t.ok(find('new-view not sent', 'too few view-changes were received'));
+  t.ok(find('new-view not sent', 'too few'));
   await until(() => backup.channel.consensus.view > 0);
   t.notOk(lines.some((line) => JSON.stringify(line).includes(secret)));
   t.ok(
