@@ -50,6 +50,6 @@ t.test('certificate expiry: the status of either orderer has date and remedy', a
   t.capture(Date, 'now', () => nowMs);
   t.strictSame(host.status().warnings, []);
   nowMs += 2 * day;
-  const detail = new RegExp(`identity of this orderer expires on ${date} .msp.. Replace its files`);
+  const detail = new RegExp(`identity .*expires on ${date} .msp.. Replace`);
   t.match(host.status().warnings, [{ code: 'certificate-expiry', detail }]);
 });

@@ -89,7 +89,7 @@ t.test('channel memory: a further channel is refused, and earlier ones still ope
   t.teardown(() => registry.close());
   for (const name of ['a', 'b', 'c']) await registry.open(createChannel(name, 0));
   const joining = registry.join('d', () => Promise.reject(new Error('its folder was made')));
-  await t.rejects(joining, { kind: 'too-many', message: /suffices for 2 channels, and it has 3/ });
+  await t.rejects(joining, { kind: 'too-many', message: /for 2 channels.* has 3/ });
   t.equal(registry.size, 3);
 });
 

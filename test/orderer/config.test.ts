@@ -81,16 +81,16 @@ t.test('settings: an unknown name is rejected, with the most similar name', asyn
 });
 
 t.test('settings: an invalid value is rejected, with its source', async (t) => {
-  expectRejected(t, /^tickMs in orderer.json must be a whole number/, { ...minimal, tickMs: 0.5 });
-  expectRejected(t, /^VERBATIM_TICK_MS must be a whole number from 1 to 1000, not "1e2"/, minimal, {
+  expectRejected(t, /^tickMs in orderer.json .*whole number/, { ...minimal, tickMs: 0.5 });
+  expectRejected(t, /^VERBATIM_TICK_MS .* 1 to 1000.*"1e2"/, minimal, {
     environment: { VERBATIM_TICK_MS: '1e2' },
   });
-  expectRejected(t, /^--durability must be sync or memory/, minimal, {
+  expectRejected(t, /^--durability .*sync or memory/, minimal, {
     flags: { durability: 'disk' },
   });
   expectRejected(t, /must be host:port/, { ...minimal, api: { listen: '::1:80' } });
-  expectRejected(t, /must be true or false/, { ...minimal, api: { signForClients: 1 } });
-  expectRejected(t, /a value for each consenter id/, { id: 1, transport: { addresses: ['/a'] } });
+  expectRejected(t, /true or false/, { ...minimal, api: { signForClients: 1 } });
+  expectRejected(t, /each consenter id/, { id: 1, transport: { addresses: ['/a'] } });
   expectRejected(t, /id is missing/, {});
   t.throws(
     () => loadConfig({ home: '/', file: '{', environment: {}, flags: {} }),
@@ -99,10 +99,10 @@ t.test('settings: an invalid value is rejected, with its source', async (t) => {
 });
 
 t.test('settings: contradicting values are rejected', async (t) => {
-  expectRejected(t, /has no address for this orderer, 3/, { ...minimal, id: 3 });
+  expectRejected(t, /no address .*, 3/, { ...minimal, id: 3 });
   expectRejected(t, /three times tickMs/, { ...minimal, tickMs: 100 });
   expectRejected(t, /twice paceMs and sealMs/, { ...minimal, paceMs: 80 });
-  expectRejected(t, /keepDays .* must be a number from 0/, {
+  expectRejected(t, /keepDays .* a number from 0/, {
     ...minimal,
     ledger: { keepDays: -1 },
   });

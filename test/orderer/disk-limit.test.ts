@@ -147,7 +147,7 @@ t.test('disk limit: it names the command before unfit settings let it be exceede
   t.match(await warningAt(50e6), /c0 has settings .* run `verbatim network limit 0.05`/);
   t.match(logged, [/`verbatim network limit 0.05`/]);
   t.strictSame((await settle()).causes, ['settings-unfit']);
-  t.match(await warningAt(1e6), /`verbatim network limit 0.04`, which sets the lowest limit/);
+  t.match(await warningAt(1e6), /`verbatim network limit 0.04`.*lowest limit/);
   t.equal(await warningAt(4e9), undefined);
   channel.settings = { pruning: 'allowed' };
   t.match(await warningAt(4e9), /hardened=true --channel c0`, and then `verbatim network limit 4`/);

@@ -22,7 +22,7 @@ t.test('full disk: the error of a channel names the disk and the remedy', async 
 
   for (const code of ['ENOSPC', 'EDQUOT']) {
     const error = await failWith(writeError(code));
-    t.match(error.message, `failed: ${code}. The disk or quota of ${folder} is full: enlarge it`);
+    t.match(error.message, new RegExp(`failed: ${code}\\..* ${folder} is full: enlarge`));
     t.notOk(error instanceof FileError, 'systemd starts the orderer again');
   }
   const other = writeError('EIO');

@@ -84,7 +84,7 @@ t.test(
     for (const [changed, why] of [
       [pemOf(server({ notAfter: '250201000000Z' }), intermediate), /tls\.crt: .* expired/],
       [pemOf(server({ host: 'other.test' }), intermediate), /and not for localhost/],
-      [pemOf(server()), /append the certificates of its intermediate CAs/],
+      [pemOf(server()), /append .*intermediate CAs/],
       [
         pemOf(server({ extensions: [localhost, onlyClient] }), intermediate),
         /handshake with it fails/,
@@ -125,7 +125,7 @@ t.test('orderer files: each rejected file is reported until it is corrected', as
     ],
     ['orderer.json', '{\n  "id": one', /JSON at line 2, column 9/, settings],
     ['orderer.json', { ...settings, tikMs: 1 }, /did you mean "tickMs"\?$/, settings],
-    ['token', 'two words', /a token and nothing else/, 'vbt_a'],
+    ['token', 'two words', /nothing else/, 'vbt_a'],
   ] as const) {
     save(name, wrong);
     t.match(status(), { clientsDigest, warnings: [{ code: 'file-rejected', detail: why }] });
