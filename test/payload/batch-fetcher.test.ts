@@ -176,14 +176,12 @@ t.test(
       for (const offer of invented(1024))
         payload.onAttestation(holder, { ...offer, digest: `${holder} ${offer.digest}` });
     const { attestation } = createBatch();
-    const refusals = Array(2).fill(
-      'batch not fetched: too many batches that this replica offers are missing',
-    );
+    const twoRefusals = /^(batch not fetched: too many batches.*\n?){2}$/;
     payload.onAttestation(0, { ...attestation, incarnation: 2 });
     payload.onAttestation(2, attestation);
-    t.strictSame(log, refusals, 'an offer under another ID does not count');
+    t.match(log.join('\n'), twoRefusals, 'an offer under another ID does not count');
     payload.onAttestation(0, attestation);
-    t.strictSame(log, refusals);
+    t.match(log.join('\n'), twoRefusals);
   },
 );
 

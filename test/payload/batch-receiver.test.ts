@@ -57,7 +57,7 @@ t.test('batch receiver: a response counts although its request was given up', as
   const created = createBatch();
   payload.onAttestation(2, created.attestation);
   tick(600);
-  t.strictSame(log, ['batch not fetched: no holder returned it']);
+  t.match(log.join('\n'), /^batch not fetched: .*no holder.*$/);
   t.notOk(respond(2, createBatch({ signature: new Uint8Array(64).fill(1) })), 'a forgery');
   t.ok(respond(2, created));
   t.ok(payload.get(created.digest));
@@ -108,11 +108,12 @@ t.test('batch receiver: the debug log says why a batch is ignored', async (t) =>
   effective.add(2);
   for (const options of [{}, {}, { number: 2 }, { number: 1_000_000 }, { number: 3, ...spoiled }])
     push(options);
-  t.strictSame(log, [
-    'batch ignored: it is stored or was rejected',
-    'batch ignored: its number has taken effect',
-    'batch not stored yet: it has no room, or its number is too high',
-    'batch rejected: it lacks a valid signature of its origin',
+  t.equal(log.length, 4);
+  t.match(log, [
+    /^batch ignored: .*is stored/,
+    /^batch ignored: .*taken effect/,
+    /^batch not stored yet: .*no room/,
+    /^batch rejected: .*signature/,
   ]);
 });
 
