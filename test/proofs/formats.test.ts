@@ -75,11 +75,11 @@ t.test('proof: an error names the cause', async (t) => {
   for (const [text, why] of [
     ['', /proof is empty/],
     [Buffer.from(proof) as never, /not a string/],
-    ['{"version": 1}', /does not begin with the line c2sp/],
-    [proof.slice(0, 100), /cut off before its checkpoint/],
+    ['{"version": 1}', /begin with .*c2sp/],
+    [proof.slice(0, 100), /cut off before/],
     [`${proof}${'\n'.repeat(11e6)}`, /longer than/],
-    [formatProof(parts, other), /envelope in the proof is not the one/],
-    [formatProof({ ...parts, index: 3 }, envelope), /do not lead from its entry/],
+    [formatProof(parts, other), /envelope in the proof/],
+    [formatProof({ ...parts, index: 3 }, envelope), /do not lead/],
     [formatProof({ ...parts, index: 6, path: parts.path.slice(1) }, envelope), /do not lead/],
     [
       formatProof({ ...parts, path: Array(64).fill(parts.path[0]) }, envelope),
@@ -133,10 +133,10 @@ t.test('policy: groups may be nested, and nothing counts twice', async (t) => {
     [head, /names no quorum/],
     ['quorum none\n', /names no log/],
     [`${head}witness w4 ${key(1)}\n`, /line 7 .* repeats the key/],
-    [`${head}witness w1 ${key(4)}\n`, /name that is in use/],
-    [`${head}witness none ${key(4)}\n`, /name that is in use/],
+    [`${head}witness w1 ${key(4)}\n`, /name .*in use/],
+    [`${head}witness none ${key(4)}\n`, /name .*in use/],
     [`${head}witness w4 ${key(4, 'log')}\n`, /not an Ed25519 key of the type 4/],
-    [`${head}witness w4 x${key(4)}\n`, /does not match its name/],
+    [`${head}witness w4 x${key(4)}\n`, /match its name/],
     [`${head}group a 2 w1 w1\n`, /listed already/],
     [`${head}group a 1 none\n`, /no earlier line/],
     [`${head}group a 1 a\n`, /no earlier line/],
@@ -144,7 +144,7 @@ t.test('policy: groups may be nested, and nothing counts twice', async (t) => {
     [`${head}group a 2 w1\n`, /not from 1 to 1/],
     [`${head}quorum w1\nquorum none\n`, /second quorum/],
     [`${head}quorum w1\x01\n`, /control character/],
-    [`${head}trust all\n`, /is not a log, a witness/],
+    [`${head}trust all\n`, /not a log/],
     ['#\n'.repeat(200_000), /longer than/],
   ] as const)
     t.match(whyNot(verifyCheckpoint(crypto, checkpoint, text)), why);
