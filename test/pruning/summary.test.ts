@@ -54,7 +54,7 @@ t.test('summary: a large one is fetched in pieces, and the digest covers all', a
   const blocks = [{ number: 19, envelopeIds: new Uint8Array(pieceBytes) }];
   const { bytes } = sign(chain, await createDraft(crypto, headOf(chain, 20), blocks, other));
   t.equal(((await fetchFrom({ bytes })) as Summary).envelopeIdsOf(19).length, pieceBytes);
-  t.equal(await fetchFrom({ bytes: bytes.with(-1, 1) }), 'its summary is not the signed one');
+  t.match(await fetchFrom({ bytes: bytes.with(-1, 1) }), /not the signed/);
 });
 
 t.test('summary: a power cut leaves the old file or the new one', async (t) => {
