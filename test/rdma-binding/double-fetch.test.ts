@@ -20,9 +20,6 @@ t.test(
     const files = [...sources, ...testedSources].map((name) => join(root, `${name}.cc`));
     const flags = ['-std=c++20', '-O2', '-pthread', '-fno-exceptions', '-o', program];
     execFileSync(process.env['CXX'] ?? 'c++', [...flags, ...files]);
-    t.match(
-      execFileSync(program, [String(readCount)], { encoding: 'utf8' }),
-      / 0 differ from the checked bytes/,
-    );
+    t.match(execFileSync(program, [String(readCount)], { encoding: 'utf8' }), / 0 differ/);
   },
 );
