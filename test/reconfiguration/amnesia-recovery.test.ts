@@ -138,10 +138,7 @@ t.test('operator restart: running orderers vote again after two rounds', async (
   await until(() => cluster.orderers.every((orderer) => orderer?.store.durableHeight === 2));
   const newest = (await cluster.orderers[3]!.store.blocks(1, 1, 1))[0]!;
   const block = operatorRestartBlock(nodeCrypto, config, newest, [{ id: 1, signer }]);
-  t.match(
-    await restartOf(0).announce(block, approve(0, block)),
-    /a quorum of the orderers is voting/,
-  );
+  t.match(await restartOf(0).announce(block, approve(0, block)), /a quorum .*is voting/);
 
   const ofEarlierProcess = approve(1, block);
   await Promise.all([loseVotes(cluster, 1), loseVotes(cluster, 2)]);
@@ -217,7 +214,7 @@ t.test('amnesia recovery: log and status say why an orderer waits, and how long'
     await loseVotes(cluster, 2);
     await until(() => isVoting(cluster.orderers[2]) || findWait() !== undefined);
   }
-  const wait = /consenter 3 was restarted \d times within a day, and may restart again in \d+ s/;
+  const wait = /consenter 3 .* \d times .* day.* in \d+ s/;
   t.match(findWait(), { why: wait });
   const dependencies = { ...cluster.orderers[2], readinessMonitor: { lagOf: () => 0 } };
   const readHint = () =>

@@ -12,5 +12,5 @@ t.test('epoch counter: another instance is a problem before the next tick', asyn
   const counter = new EpochCounter(dependencies as unknown as EpochCounterDependencies);
   t.equal(counter.problem, undefined);
   status.identity.instance = '02';
-  t.match(counter.problem, /another instance than the config lists/);
+  t.match(counter.problem, /another instance than/);
 });

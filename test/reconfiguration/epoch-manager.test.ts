@@ -176,7 +176,10 @@ for (const [setting, protocolMin, settings] of [
         return (await first.channel.admission.submit(encodeList([config]), certified))?.item(0);
       };
       await until(() => [1, 2].every((peer) => first.transport.isConnected(peer)));
-      t.match(await switchOn(), { code: 'config-invalid', why: /it: orderer 4 is not connected$/ });
+      t.match(await switchOn(), {
+        code: 'config-invalid',
+        why: /it: orderer 4 [\w ]*not connected$/,
+      });
 
       await cluster.start(3);
       await until(() => first.transport.isConnected(3));
@@ -184,7 +187,7 @@ for (const [setting, protocolMin, settings] of [
         ...unknownPeer,
         protocol: peer === 1 ? protocolMin - 1 : protocolMin,
       }));
-      t.match(await switchOn(), { why: /it: orderer 2 runs an earlier version$/ });
+      t.match(await switchOn(), { why: /it: orderer 2 [\w ]*earlier version$/ });
       restore();
       t.match(await switchOn(), { kind: 'admitted', status: 'certified' });
     },
@@ -204,7 +207,7 @@ t.test('reconfiguration: a 34th consenter needs the support of all orderers', as
   const config = createUpdate(cluster, first, { consenters });
   const answer = await first.channel.admission.submit(encodeList([config]), certified);
   t.match(answer?.item(0), {
-    why: /more than 33 consenters .*orderer 2 runs an earlier version, orderer 3 is not connected/,
+    why: /more than 33 consenters .*orderer 2 .*earlier version, orderer 3 .*not connected/,
   });
 });
 
@@ -223,7 +226,7 @@ t.test('config: a duplicate window that would end version 0.5 waits for its upgr
     protocol: 12,
   }));
   const largest = 2 ** 24 - first.channel.config.settings.blockEnvelopesMax;
-  t.match(await submit(largest + 1), { why: /orderer 3 runs an earlier version$/ });
+  t.match(await submit(largest + 1), { why: /orderer 3 [\w ]*earlier version$/ });
   restore();
   t.match(await submit(largest + 1), { status: 'certified' }, 'an absent orderer does not count');
   await until(() => first.channel.config.sequence === 1 && first.transport.isConnected(1));

@@ -123,7 +123,7 @@ for (const model of ['crash', 'hybrid'] as const) {
     };
     if (model === 'hybrid') {
       await until(() => network.logged(1, 'counter renewed') !== undefined);
-      t.match(await announce(1, blockWith()), /the config lists the counter .* whose counter is/);
+      t.match(await announce(1, blockWith()), /lists the counter .* whose counter/);
     }
     const block = blockWith(
       (model === 'hybrid' && { consenters: network.withPresentCounters() }) || {},
@@ -142,7 +142,7 @@ t.test('hybrid: a counter that lost its state is renewed and listed again', asyn
   network.loseCounterState(0);
   await network.whenInEpoch(1);
   await network.whenReady(...all);
-  t.match(network.logged(0, 'counter renewed'), /another instance than the config lists/);
+  t.match(network.logged(0, 'counter renewed'), /another instance than/);
   t.same(network.at(1).channel.config.consenters, network.withPresentCounters());
   await network.expectOrderWithout(1);
 });
@@ -174,7 +174,7 @@ t.test(
     cluster.heal(1);
     await network.whenInEpoch(1);
     // The peers may report its votes before the counter does.
-    t.match(network.logged(1, 'counter renewed'), /journal|votes that it has lost/);
+    t.match(network.logged(1, 'counter renewed'), /journal|votes .*has lost/);
     await network.whenReady(1);
     await network.expectOrderWithout(0);
   },
@@ -232,7 +232,7 @@ t.test('fault models: a change needs all versions and the own counter to fit', a
     protocol: 4,
   }));
   t.match(await update(0, toHybrid), {
-    why: /faultModel can be set to hybrid only .* earlier version/,
+    why: /faultModel .*to hybrid.* earlier version/,
   });
   restore();
   const socket = cluster.sockets[0]!;

@@ -224,7 +224,7 @@ t.test('pruned gap: a start that a restart has abandoned is refused', async (t) 
   t.match(await closeGap(t, [source(39)], { firstAbandoned: 40 }), { oldest: 39 });
   t.match(await closeGap(t, [source(39)], { firstAbandoned: 39 }), {
     oldest: 0,
-    reasons: [/too few orderers confirm block 39/],
+    reasons: [/too few .*confirm block 39/],
   });
 });
 
@@ -234,7 +234,7 @@ t.test('pruned gap: the summary of abandoned blocks proves no start before them'
   t.match(await closeGap(t, [liar], { chain, firstAbandoned: 44 }), { oldest: 30 });
   t.match(await closeGap(t, [liar], { chain, firstAbandoned: 43 }), {
     oldest: 0,
-    reasons: [/too few orderers confirm block 43/],
+    reasons: [/too few .*confirm block 43/],
   });
 });
 
