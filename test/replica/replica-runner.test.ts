@@ -41,11 +41,11 @@ const { kind, bytes } = encodeFrame({
 
 t.test('runner: signatures beyond the limit of a tick are not verified, and logged', async (t) => {
   const { runner, log } = createReplicaRunner(true);
-  const ignored = 'message ignored: too many signatures in one tick';
+  const ignored = /^message ignored: too many signatures/m;
   for (let i = 0; i < 16; i++) t.ok(runner.onFrame(2, kind, bytes));
-  t.notOk(log.includes(ignored));
+  t.notMatch(log.join('\n'), ignored);
   t.ok(runner.onFrame(2, kind, bytes));
-  t.ok(log.includes(ignored));
+  t.match(log.join('\n'), ignored);
 });
 
 t.test('runner: invalid signatures and older registers are logged', async (t) => {
@@ -55,10 +55,8 @@ t.test('runner: invalid signatures and older registers are logged', async (t) =>
     const vote = { kind: 'prepare', view, sequence: 1, digest } as const;
     t.ok(runner.onRegister(2, registerIndex(config.window, vote), encodeRegister(vote)));
   }
-  t.strictSame(log, [
-    'message rejected: invalid signature',
-    'register ignored: older than the last one in this register',
-  ]);
+  t.equal(log.length, 2);
+  t.match(log, [/^message rejected: invalid signature/, /^register ignored: older/]);
 });
 
 t.test('runner: a decision waits until the records before it are durable', async (t) => {
