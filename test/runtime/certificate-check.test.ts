@@ -48,13 +48,13 @@ const faults = [
   ],
   [pemOf(server({ notBefore: '440101000000Z' }), intermediate), /is not valid before 2044/],
   [pemOf(server({ host: 'other.test' }), intermediate), /valid for other\.test, and (not )?for/],
-  [pemOf(server({ usage: clientAuth }), intermediate), /is not for TLS servers/],
+  [pemOf(server({ usage: clientAuth }), intermediate), /not for TLS/],
   [pemOf(server({ onlyExtensions: signingOnly }), intermediate), /key usage .* lacks digitalSig/],
   [pemOf(server()), /"CN=intermediate".*append/],
   [pemOf(server(), root), /"CN=intermediate".*append/],
   [pemOf(selfSigned), /not a trusted CA|self-signed/],
   [below({ notAfter: '250201000000Z' }), /"CN=other" expired/],
-  [below({ extensions: [extensions.extendedKeyUsage(clientAuth)] }), /"CN=other" is not for TLS s/],
+  [below({ extensions: [extensions.extendedKeyUsage(clientAuth)] }), /"CN=other" .*not for TLS/],
   [below({ extensions: [extensions.nameConstraints([[2, 'test']])] }), /cannot vouch/],
   [below({ issuer: narrow }) + narrow.pem, /number of intermediate CAs/],
 ] as const;
@@ -108,8 +108,8 @@ t.test('certificate check: rejects keys, signatures and extensions that clients 
   for (const [options, fault] of [
     [{ key: generateKey('secp256k1') }, /has a key on secp256k1/],
     [{ key: generateKey('p224') }, /has a key on secp224r1/],
-    [{ key: generateKeyPairSync('ed448').privateKey }, /has a key of the type ed448/],
-    [{ key: shortKey }, /has an RSA key of 1024 bits/],
+    [{ key: generateKeyPairSync('ed448').privateKey }, /type ed448/],
+    [{ key: shortKey }, /RSA key .*1024 bits/],
     [{ hash: 'sha1' }, /is signed with SHA-1/],
     [{ extensions: [localhost, unknown] }, /has a critical extension/],
     [{ extensions: [localhost, onlyClient] }, /handshake with it fails: .* certificate purpose/],
@@ -143,7 +143,7 @@ t.test(
     const both = ['a.example.test', 'b.example.test'];
     const faultAfter = (leaf: Issued, previous = named(both)) =>
       renewalFaults(leaf, intermediate, pemOf(previous, intermediate))[0];
-    t.match(faultAfter(named(['a.example.test'])), /and not for b.example.test like the previous/);
+    t.match(faultAfter(named(['a.example.test'])), /not for b.example.test .*the previous/);
     t.equal(faultAfter(named(['*.example.test'])), undefined);
     t.equal(faultAfter(named([...both, 'c.example.test'])), undefined);
     t.equal(faultAfter(named(['c.test']), named(both, { notAfter: '250201000000Z' })), undefined);

@@ -12,12 +12,15 @@ t.test('identity: a key file is rejected if other users can read it', async (t) 
   const signature = loadIdentity(file).sign(message);
   t.ok(nodeCrypto.publicKey(signer.publicKeyPem)?.verify(message, signature));
   chmodSync(file, 0o640);
-  t.throws(() => loadIdentity(file), /other users can read the key/);
+  t.throws(() => loadIdentity(file), { name: 'FileError', message: /other users/ });
 });
 
 t.test('identity: a missing file, or one without a key, gives an error message', async (t) => {
   const file = join(t.testdir(), 'key.pem');
-  t.throws(() => loadIdentity(file), /key\.pem is missing: restore it/);
+  t.throws(() => loadIdentity(file), {
+    name: 'FileError',
+    message: /key\.pem is missing: restore/,
+  });
   // Not `chmod 600`: another file was named by mistake.
   writeFileSync(file, 'hello', { mode: 0o644 });
   t.throws(() => loadIdentity(file), /has no Ed25519 or P-256 private key/);

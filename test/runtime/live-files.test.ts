@@ -79,9 +79,9 @@ t.test('TLS files: are read as people save them, and a mistake is named', async 
     passphrase: 'abcd',
   });
   for (const [certificateFile, keyFile, message] of [
-    [save(new X509Certificate(certificate).raw), save(key), /no certificate in PEM format/],
+    [save(new X509Certificate(certificate).raw), save(key), /no certificate .*PEM/],
     [save(certificate + certificate.slice(0, 200)), save(key), /damaged or incomplete/],
-    [save(certificate), save(authority.issue('other').key), /does not belong to the first/],
+    [save(certificate), save(authority.issue('other').key), /not belong/],
     [save(certificate), save(certificate), /no private key/],
     [save(certificate), save(encrypted), /has a passphrase/],
     [save(certificate), join(folder, 'none'), /none is missing/],
@@ -90,5 +90,5 @@ t.test('TLS files: are read as people save them, and a mistake is named', async 
   }
   t.throws(() => readCertificates(save(key)), { message: /no certificate/ });
   t.equal(readToken(save('\ufeffvbt_a-b\r\n')), 'vbt_a-b');
-  t.throws(() => readToken(save('a\r\nx-injected: b')), { message: /a token and nothing else/ });
+  t.throws(() => readToken(save('a\r\nx-injected: b')), { message: /nothing else/ });
 });

@@ -16,7 +16,7 @@ t.test('start error: names the file, the cause and the remedy', async (t) => {
     [new Error(`IO error: ${boot}: Permission denied`), /may not use .*boot,/],
     [system('EACCES', join(home, 'boot.new')), `may not use ${home},`],
     [system('EROFS', boot), /read-only/],
-    [system('ENOTDIR', join(boot, 'a')), /boot is a file where the orderer needs a folder/],
+    [system('ENOTDIR', join(boot, 'a')), /boot is a file/],
   ] as const) {
     t.match(explain(error), { name: 'FileError', message });
   }

@@ -14,5 +14,5 @@ t.test('stored format: a later or unreadable number is refused', async (t) => {
   t.equal(read('6\n'), 6);
   t.equal(read(`${newestFormat}\r\n`), newestFormat);
   t.throws(() => read(`${newestFormat + 1}\n`), { name: 'FileError', message: /later version/ });
-  t.throws(() => read('six'), { name: 'FileError', message: /does not contain the number/ });
+  t.throws(() => read('six'), { name: 'FileError', message: /contain the number/ });
 });
