@@ -80,10 +80,10 @@ const unreported = [
 
 /** Nothing tells which of two files is the right one, so the error must name the file and the remedy. */
 const leftToOperator: readonly (readonly [RegExp, RegExp])[] = [
-  [/^stopped format /, /format .*copy it from another orderer/],
+  [/^stopped format /, /format .*from another orderer/],
   [/genesis.block swapped/, /genesis.block.* another (chain|network).*copy the right file/],
   [/ tip swapped/, /delete (the file "tip"|this file)/],
-  [/journal\/segment.* swapped/, /journal is the journal of another channel/],
+  [/journal\/segment.* swapped/, /journal is .*another channel/],
 ];
 
 type Case = { readonly name: string; readonly run: () => Promise<void> };

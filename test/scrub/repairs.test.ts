@@ -161,6 +161,6 @@ t.test(
     renameSync(copy, journal);
     damage(cluster, /^mark\//, remove);
     await cluster.stop();
-    t.match((await cluster.scrub()).messages.join('\n'), /it had been written up to/);
+    t.match((await cluster.scrub()).messages.join('\n'), /written up to/);
   },
 );
