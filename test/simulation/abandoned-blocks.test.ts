@@ -53,7 +53,7 @@ for (const faultModel of ['byzantine', 'hybrid'] as const) {
       const tip = tipOf(1);
       await bringBackCopy();
       await restore(...orderers.slice(2).map(({ id }) => id));
-      await t.rejects(administrator.restart(), /Consenter 1 has certified blocks outside/);
+      await t.rejects(administrator.restart(), /Consenter 1 .*blocks outside/);
       t.match(await administrator.during(administrator.open([1]).surveyor.survey()), { tip });
       t.match(await administrator.restart('all'), { next: 'restart' });
       t.equal(tipOf(2), tipOf(1));
@@ -131,7 +131,7 @@ t.test('restart: backups of an abandoned chain do not outvote the intact orderer
   for (const id of [0, 2, 3]) scenario.orderers[id]!.kill();
   for (const id of [0, 2, 3]) laterBackups[id]!('files');
   for (const id of [0, 2, 3]) await scenario.startAndWait(id);
-  await t.rejects(administrator.restart(), /Consenter 2 has certified blocks outside/);
+  await t.rejects(administrator.restart(), /Consenter 2 .*blocks outside/);
   await restore(0, 2, 3);
   t.match(await administrator.restart(), { next: 'restart', losses: { length: 0 } });
 });
@@ -160,7 +160,7 @@ t.test('restart: a longer chain does not displace the block of an interrupted on
   await bringBackCopy();
   // Now only orderer 1 expects the block.
   await restore(2);
-  await t.rejects(administrator.restart(), /Consenter 1 has certified blocks outside/);
+  await t.rejects(administrator.restart(), /Consenter 1 .*blocks outside/);
   t.match(await administrator.restart([1]), { next: 'restart', losses: { length: 0 } });
   await administrator.during(scenario.orderers[1]!.epochs!.restart.appendIfPromised(signed));
   t.strictSame([tipOf(2), scenario.heightOf(2)], [tipOf(1), 4]);

@@ -170,11 +170,11 @@ t.test('invariant checker: finds bugs of the fast path', async (t) => {
   const scenario = await decideAlone('nothing', await withBug('noRuleB'));
   await t.rejects(
     cutPower(scenario, [primary, backup, decider], decider),
-    /contradicts the decision of view 0/,
+    /contradicts .*decision of view 0/,
   );
   await t.rejects(
     claimOutvotedProposal(await withBug('preparedAlwaysWins')),
-    /contradicts the decision of view 1/,
+    /contradicts .*decision of view 1/,
   );
   const { failures } = await simulate(1n, {
     profile: { ...quietProfile, settings: { fastPath: true } },

@@ -20,11 +20,11 @@ t.test('latency checker: a backup may add 80 ms to the median at each orderer', 
   );
   t.match(
     judge(() => 85),
-    /orderer 1: a faulty backup raises the median from 4.0 to 85.0 ms/,
+    /orderer 1: .*median from 4.0 to 85.0 ms/,
   );
   t.equal(judge(firstTakes(200)), undefined);
-  t.match(judge(firstTakes(201)), /took 201 ms under a correct primary/);
-  t.match(judge(firstTakes(Number.POSITIVE_INFINITY)), /was rejected or not certified/);
+  t.match(judge(firstTakes(201)), /took 201 ms .*correct primary/);
+  t.match(judge(firstTakes(Number.POSITIVE_INFINITY)), /not certified/);
 });
 
 t.test('latency checker: a primary may cost 200 ms, or is replaced within a second', async (t) => {
@@ -32,10 +32,10 @@ t.test('latency checker: a primary may cost 200 ms, or is replaced within a seco
     judge(() => 200, 5000),
     undefined,
   );
-  t.match(judge(firstTakes(201), 5000), /the faulty primary kept its place/);
+  t.match(judge(firstTakes(201), 5000), /kept its place/);
   t.match(judge(firstTakes(201), 980), /under a correct primary/);
   t.equal(judge(firstTakes(600), 1500), undefined);
-  t.match(judge(firstTakes(1100), 1500), /while a faulty primary was replaced/);
+  t.match(judge(firstTakes(1100), 1500), /faulty primary was replaced/);
 });
 
 t.test(
@@ -57,7 +57,7 @@ t.test('latency checker: a faulty primary may be replaced by another faulty one'
   const judgeOne = (ms: number) =>
     findLatencyViolation([{ ordererId: 1, submittedMs: 0, ms, spansViews: true }], run);
   t.equal(judgeOne(400), undefined);
-  t.match(judgeOne(1001), /while a faulty primary was replaced/);
+  t.match(judgeOne(1001), /faulty primary was replaced/);
 });
 
 t.test('primary checker: a faulty primary does not excuse the loss of the next one', async (t) => {

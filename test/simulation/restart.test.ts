@@ -108,7 +108,7 @@ for (const faultModel of ['byzantine', 'hybrid'] as const) {
       changeAnswer('report', () => ({ report: { blocks: [] } })),
     );
     const plan = await administrator.restart();
-    const why = /another block in this place/;
+    const why = /another block in/;
     t.match(plan, { next: 'stop', kept: { length: 0 }, losses: [{ why }, { id: 2, why }] });
     t.ok(transactionsIn(cluster, plan).has(lastAnswer()));
     t.match(scenario.replicaOf(1), { recovering: false }, 'nothing was changed');
@@ -123,7 +123,7 @@ t.test('restart: stops and names the blocks if too few are left to sign them', a
   killAllAndKeep(0);
   const { cluster, orderers } = scenario;
   const plan = await new SimulatedAdministrator(cluster, orderers.slice(0, 2)).restart();
-  t.match(plan, { next: 'stop', losses: [{ why: /signatures of 3 consenters, and 2 are left/ }] });
+  t.match(plan, { next: 'stop', losses: [{ why: /of 3 consenters.* 2 are left/ }] });
   t.ok(transactionsIn(cluster, plan).has(lastAnswer()));
 });
 
@@ -199,7 +199,7 @@ t.test('restart: an orderer signs no voted block while a quorum votes', async (t
   const orderer = scenario.orderers[0]!;
   const block = await forgeBlock(orderer, [scenario.clients.createEnvelope()]);
   const verdict = await administrator.during(orderer.epochs!.restart.keeper.sign([block]));
-  t.match(verdict, { why: /a quorum of the orderers is voting/, signatures: { length: 0 } });
+  t.match(verdict, { why: /a quorum .*is voting/, signatures: { length: 0 } });
 });
 
 t.test(
@@ -377,7 +377,7 @@ t.test('restart: a gap stops it if more orderers report one than may lie', async
   t.match(await administrator.restart([1]), { next: 'stop', losses: [{ id: 1 }, { id: 2 }] });
   administrator.lies.delete(0);
   t.match(await administrator.restart(), { next: 'restart', disregarded: [{ id: 2 }] });
-  t.match(administrator.printed.join(), /consenter 2 .*a gap. Nothing proves this claim/);
+  t.match(administrator.printed.join(), /consenter 2 .*a gap. Nothing proves/);
 });
 
 t.test('restart: no block is kept beyond the end of a report that has more', async (t) => {

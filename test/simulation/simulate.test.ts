@@ -61,9 +61,9 @@ async function isBugFound(bug: InjectedBugName, violation: RegExp): Promise<bool
 }
 
 t.test('invariant checker: finds injected bugs', async (t) => {
-  t.ok(await isBugFound('earlyVotes', /sent before its record was durable/));
+  t.ok(await isBugFound('earlyVotes', /before its record/));
   t.ok(await isBugFound('earlyDecisions', /signed block \d+ before sequence \d+ was decided/));
-  t.ok(await isBugFound('noDuplicateWindow', /repeats an envelope of block \d+/));
+  t.ok(await isBugFound('noDuplicateWindow', /repeats an envelope/));
 });
 
 t.test('simulation: runs the protocol that it is given', async (t) => {

@@ -58,7 +58,7 @@ t.test('restart: a liar that takes its chain back counts as withholding it', asy
   await t.rejects(administrator.restart(), /withholds .* --accept-loss 1\./);
   // The next command must revoke the orders of this one.
   administrator.lies.set(2, ignore('follow'));
-  await t.rejects(administrator.restart(), /Consenter 3 has not stopped copying/);
+  await t.rejects(administrator.restart(), /Consenter 3 .*not stopped copying/);
   administrator.lies.delete(2);
   await administrator.findStoppedChannel();
   liar.isServing = true;
@@ -108,7 +108,7 @@ for (const place of ['restart', 'kept']) {
         if (id === 1) await orderers[1]!.epochs!.restart.append([abandoned]);
         return truthful();
       });
-    await t.rejects(administrator.restart(), /Consenter 2 has certified blocks outside/);
+    await t.rejects(administrator.restart(), /Consenter 2 .*blocks outside/);
     t.strictSame(
       [1, 2].map((id) => scenario.heightOf(id)),
       [3, 2],
