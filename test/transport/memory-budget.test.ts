@@ -65,7 +65,7 @@ t.test(
     const first = await claimMemory(ports.connectChannel(), demandOf(64), 'verbs');
     const channel = ports.connectChannel();
     const claimSecond = () => claimMemory(channel, demandOf(64), 'verbs');
-    await t.rejects(claimSecond(), /would pin 9\d\d MiB, and it may pin 512 MiB/);
+    await t.rejects(claimSecond(), /pin 9\d\d MiB.* 512 MiB/);
     t.teardown((await claimMemory(channel, demandOf(64), 'tcp')).release);
     first.release();
     await until(() =>

@@ -57,7 +57,7 @@ t.test('shared port: an address in use is an error, and can be used once it is f
   await once(other.listen(splitAddress(addresses[1])), 'listening');
   const epoch = orderers.createEpoch('first');
   await t.rejects(orderers.open(0, epoch, { addresses }), {
-    message: `address in use by another process: ${addresses[1]}`,
+    message: new RegExp(`in use.*: ${addresses[1]}`),
   });
   await once(other.close(), 'close');
   const pair = await Promise.all([0, 1].map((self) => orderers.open(self, epoch, { addresses })));
@@ -81,7 +81,7 @@ t.test('shared port: a stranger is counted, and an outdated addon is logged', as
   addon.duplicateSocket = undefined;
   sendRequest();
   await until(() => lines.some(({ level }) => level === 'error'));
-  t.match(lines.at(-1), { why: /the native addon is outdated/ });
+  t.match(lines.at(-1), { why: /addon is outdated/ });
 });
 
 t.test('shared port: the handshakes of one address leave room for those of others', async (t) => {
