@@ -1,15 +1,18 @@
 /**
  * `npm run mutants` applies each mutant to a copy of the compiled code, and prints which check
- * detects it. `-- M12 M40` selects mutants, `-- --sample 7` a random one of each area.
+ * detects it. `-- M12 M40` selects mutants, `-- --sample 9` a random one of each promise.
+ * Whatever is selected, it first checks that all mutants fit the code, so `-- --sample 0` does only that.
  */
 
+import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { SeededRandom } from '../support/seeded-random.ts';
+import { root } from '../support/sources.ts';
 import { allMutants, drawSample } from './all-mutants.ts';
 import { type Check, checksFor } from './checks.ts';
-import { omittedMutants } from './known-bugs.ts';
-import { injectMutant, isNative, type Mutant } from './mutant.ts';
+import { findMisfit, injectMutant, isNative, type Mutant } from './mutant.ts';
 import { MutantSandbox } from './mutant-sandbox.ts';
 
 type MutantResult = {
@@ -52,6 +55,20 @@ async function testMutant(sandbox: MutantSandbox, mutant: Mutant): Promise<Mutan
   return { mutant, detectedBy: undefined, cpuSeconds };
 }
 
+/** A test that does not exist would fail, and so seem to detect its mutant. */
+function findMissingTest(mutant: Mutant): string | undefined {
+  const missing = checksFor(mutant).find(({ program }) => !existsSync(join(root, 'out', program)));
+  return missing && `${mutant.id} does not fit: there is no test ${missing.name}`;
+}
+
+const misfits = allMutants.flatMap(
+  (mutant) => findMisfit(root, mutant) ?? findMissingTest(mutant) ?? [],
+);
+if (misfits.length > 0) {
+  console.error(misfits.join('\n'));
+  process.exit(1);
+}
+
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { sample: { type: 'string' }, seed: { type: 'string' }, jobs: { type: 'string' } },
@@ -80,7 +97,7 @@ const worker = async (): Promise<void> => {
     );
   }
 };
-const jobs = Number(values.jobs ?? availableParallelism());
+const jobs = Math.min(Number(values.jobs ?? availableParallelism()), selected.length);
 console.log('| | mutant | detected by | CPU-seconds |\n|---|---|---|---|');
 await Promise.all(Array.from({ length: jobs }, worker));
 
@@ -93,6 +110,4 @@ console.log(
   `\n${results.length - survivors.length} of ${results.length} detected, half of them within ${median.toFixed(1)} CPU-seconds`,
 );
 if (survivors.length > 0) console.log(`No test detects ${survivors.join(', ')}.`);
-if (selected.length === 0 && results.length === allMutants.length)
-  for (const { id, bug, why } of omittedMutants) console.log(`- ${id}, ${bug}: no mutant, ${why}`);
 process.exitCode = survivors.length === 0 ? 0 : 1;

@@ -1,4 +1,7 @@
-/** Loads PBFT with a mutant into this process, beside the original, for simulations that must find it. */
+/**
+ * Loads PBFT with a mutant into this process, beside the original, for simulations that must find it. Those are the only
+ * tests that fail if a mutant no longer fits the code.
+ */
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -5,7 +5,6 @@
  */
 import { parseArgs } from 'node:util';
 import { allMutants } from './all-mutants.ts';
-import { brokenPromises } from './broken-promises.ts';
 import { injectMutant, type Mutant } from './mutant.ts';
 import { MutantSandbox } from './mutant-sandbox.ts';
 import type { SearchResult } from './search-seeds.ts';
@@ -58,18 +57,16 @@ const searchByFault: Readonly<Record<string, Search>> = {
   G3: httpLiar('restarted', 'gateway'),
 };
 
-const targets = [
-  ...allMutants.flatMap((mutant) => {
-    const [fault = ''] = mutant.bug.split(':');
-    const search = searchByFault[fault];
-    return search === undefined ? [] : [{ fault, mutant, searches: [search] }];
-  }),
-  ...brokenPromises.map((mutant) => {
-    const { faultModel, seeds } = mutant.search;
+const targets = allMutants.flatMap((mutant) => {
+  if (mutant.search !== undefined) {
+    const { fault, faultModel, seeds } = mutant.search;
     const recorded = seeds.map((seed) => randomSearch(faultModel, seed, 0));
-    return { fault: mutant.fault, mutant, searches: [...recorded, randomSearch(faultModel)] };
-  }),
-];
+    return [{ fault, mutant, searches: [...recorded, randomSearch(faultModel)] }];
+  }
+  const [fault = ''] = mutant.bug.split(':');
+  const search = searchByFault[fault];
+  return search === undefined ? [] : [{ fault, mutant, searches: [search] }];
+});
 const namesOf = ({ fault, mutant }: (typeof targets)[number]): string[] => [fault, mutant.id];
 const unknown = positionals.find((name) => !targets.flatMap(namesOf).includes(name));
 if (unknown !== undefined || !(seconds > 0)) {

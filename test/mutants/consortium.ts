@@ -1,7 +1,7 @@
-/** Each mutant omits one rule against a faulty member of a consortium. `search.ts` looks for those of C1. */
+/** Mutants that break promise 7 of docs/security.md: no f members rule a consortium. */
 import type { Mutant } from './mutant.ts';
 
-export const faultyMembers: readonly Mutant[] = [
+export const consortium: readonly Mutant[] = [
   {
     id: 'M1010',
     bug: 'lets a majority of the members decide',
@@ -59,14 +59,6 @@ export const faultyMembers: readonly Mutant[] = [
     tests: ['ledger/consortium/rules'],
   },
   {
-    id: 'M1017',
-    bug: 'does not pace own changes',
-    file: 'ledger/consortium/next-config',
-    was: '{ ...each, lastRestart }',
-    becomes: 'each',
-    tests: ['simulation/consortium/consortium'],
-  },
-  {
     id: 'M1018',
     bug: 'lets an own change be replayed',
     file: 'ledger/consortium/next-config',
@@ -75,27 +67,11 @@ export const faultyMembers: readonly Mutant[] = [
     tests: ['ledger/consortium/rules'],
   },
   {
-    id: 'M1019',
-    bug: 'refuses to vote for terms that have expired on their way',
-    file: 'orderer/channel/proposed-configs',
-    was: 'epoch.timeMs : timeMs',
-    becomes: 'timeMs : timeMs',
-    tests: ['simulation/consortium/consortium'],
-  },
-  {
-    id: 'M1020',
-    bug: 'lets members approve terms with a hidden part',
-    file: 'ledger/consortium/terms',
-    was: 'shown.length < parts.length',
+    id: 'M1052',
+    bug: 'signs an expired proposal',
+    file: 'cli/consortium/review',
+    was: 'Date.now() > terms.expiresMs',
     becomes: 'false',
-    tests: ['ledger/consortium/formats'],
-  },
-  {
-    id: 'M1078',
-    bug: 'lets a member add configs at the daily limit for ever',
-    file: 'orderer/epoch/restart-pace',
-    was: 'inYear >= yearlyRestartsMax',
-    becomes: 'false',
-    tests: ['simulation/consortium/consortium'],
+    tests: ['cli/consortium/approve'],
   },
 ];

@@ -1,0 +1,75 @@
+/** Mutants that break promise 3 of docs/security.md: no envelope is in two blocks. */
+import type { Mutant } from './mutant.ts';
+
+export const orderedOnce: readonly Mutant[] = [
+  {
+    id: 'M20',
+    bug: 'leaves the duplicate window empty after a start or a state transfer',
+    file: 'orderer/blocks/blocks',
+    was: 'this.duplicates.addBlocks(newest);',
+    becomes: '',
+  },
+  {
+    id: 'M21',
+    bug: 'lets a second batch with the same ID take effect',
+    file: 'orderer/blocks/channel-state',
+    was: ' && !this.#hasTakenEffect(state, number)',
+    becomes: '',
+  },
+  {
+    id: 'M268',
+    bug: 'propose: the batches of an inherited chain are proposed again',
+    file: 'orderer/consensus/two-phase/completeness',
+    was: 'if (vote.votedView === state.view)',
+    becomes: 'if (false)',
+  },
+  {
+    id: 'M298',
+    bug: 'orders an envelope again that has left the duplicate window',
+    file: 'orderer/blocks/earlier-versions',
+    was: 'options.strictBlocks',
+    becomes: 'false',
+    tests: ['simulation/ordered-once'],
+    search: { fault: 'P6', faultModel: 'byzantine', seeds: [4] },
+  },
+  {
+    id: 'M323',
+    bug: 'takes an envelope in a damaged block for a new one',
+    file: 'orderer/blocks/stale-batches',
+    was: 'found.length > 0 && this.#canBeRepaired',
+    becomes: 'false',
+    tests: ['blocks/stale-batches'],
+  },
+  {
+    id: 'M450',
+    bug: 'V4: submits again what it cannot look up',
+    file: 'orderer/admission/possible-duplicates',
+    was: 'searchedHeight < chain.firstSearchable()',
+    becomes: 'false',
+    tests: ['simulation/pruning'],
+  },
+  {
+    id: 'M453',
+    bug: 'V9: moves the horizon to the beginning of each epoch',
+    file: 'orderer/blocks/horizon',
+    was: '!config.settings.hardened',
+    becomes: 'true',
+    tests: ['blocks/stale-batches'],
+  },
+  {
+    id: 'M455',
+    bug: 'gives a batch the newest searched height of its envelopes',
+    file: 'orderer/admission/admit-rows',
+    was: 'Math.min(pending.searchedHeight, searchedHeight)',
+    becomes: 'searchedHeight',
+    tests: ['admission/pruned-blocks'],
+  },
+  {
+    id: 'M467',
+    bug: 'searches a summary that has forgotten blocks above the horizon',
+    file: 'orderer/blocks/stale-batches',
+    was: 'summary.height > height',
+    becomes: 'false',
+    tests: ['blocks/stale-batches'],
+  },
+];
