@@ -1,4 +1,5 @@
 /** The default networks for REST and for Fabric with the probe in each orderer, and their clients. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { broadcast, deliver } from '../../bench/fabric/calls.ts';
@@ -8,12 +9,14 @@ import { GrpcConnection } from '../../bench/harness/grpc-connection.ts';
 import { startInHome } from '../../bench/harness/temporary-home.ts';
 import { findUnbundled } from '../../bench/rest/build.ts';
 import { clientEnvelopes } from '../../bench/rest/load.ts';
-import { ordererPids, startBenchNetwork } from '../../bench/rest/network.ts';
 import { createSubmissionSender, prepareSubmission } from '../../bench/rest/submissions.ts';
 import { ordererPort, ordererTlsRoot } from '../../cli/fabric/home.ts';
 import { ordererProgram } from '../../cli/fabric/orderers.ts';
 import { nodeOptions } from '../../cli/machine/launch.ts';
 import { apiPort } from '../../cli/network/home.ts';
+import { ordererProgram as restOrdererProgram, supervise } from '../../cli/network/orderers.ts';
+import { createNetwork as createRestNetwork, startOrderers } from '../networks/network.ts';
+import { createOwner } from '../networks/ports.ts';
 import type { Lockstep } from './lockstep.ts';
 
 export type Network = {
@@ -28,15 +31,16 @@ const workers = 0;
 
 /** The clients use the orderers in turn. */
 export async function startRestNetwork(lockstep: Lockstep): Promise<Network> {
-  const { environment, nodeOptions: moreNodeOptions } = lockstep;
-  const instrument = () => ({ environment, moreNodeOptions });
-  const started = await startBenchNetwork({
-    writers: 'listed',
-    durability: 'sync',
-    workers,
-    instrument,
+  const owner = createOwner();
+  const network = await createRestNetwork(owner);
+  await startOrderers(network, {
+    environment: { ...process.env, ...lockstep.environment, VERBATIM_WORKERS: String(workers) },
+    moreNodeOptions: lockstep.nodeOptions,
+    program: findUnbundled(restOrdererProgram),
+  }).catch(async (error) => {
+    await owner.close();
+    throw error;
   });
-  const { network } = started;
   const envelopes = clientEnvelopes(network, 300);
   const sender = createSubmissionSender(network.orderers.map((id) => apiPort(network, id)));
   function submitList(length: number): Promise<unknown> {
@@ -45,12 +49,12 @@ export async function startRestNetwork(lockstep: Lockstep): Promise<Network> {
     return sender.sendUntilConfirmed(request);
   }
   return {
-    pids: ordererPids(started),
+    pids: network.orderers.map((id) => supervise(network).pid(id)!),
     submit: (clients, length) =>
       Promise.all(Array.from({ length: clients }, () => submitList(length))),
     close() {
       sender.stop();
-      return started.close();
+      return owner.close();
     },
   };
 }

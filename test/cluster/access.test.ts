@@ -9,7 +9,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
 import t from 'tap';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { findRunningPid } from '../../cli/machine/processes.ts';
 import { apiPort, apiUrl, clientsFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
 import { readSettings, settingsFile, writeJson } from '../../cli/network/orderer-settings.ts';
@@ -17,12 +16,11 @@ import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import { type Credentials, createFetch } from '../../client/credentials.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { startNetwork } from '../networks/network.ts';
 import { operationsPort } from '../networks/operations-port.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 
-const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
-t.teardown(() => own.close());
-const { network } = own;
+const network = await startNetwork(t);
 const { home } = network;
 const run = (line: string, environment: object = {}) =>
   verbatim(line.split(' '), { VERBATIM_HOME: home, ...environment }, 'hello');

@@ -1,29 +1,22 @@
 /** A transaction that an orderer has answered keeps its place, although other orderers lose their votes. */
+
 import { existsSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import type { TransactionJson } from '../../api/formats/json-types.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { fetchHealth } from '../../cli/network/health.ts';
 import { apiUrl, channelUrl, counterHome, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { kill, startNetwork } from '../networks/network.ts';
 import { buildEarlierVersion } from '../networks/other-versions.ts';
-import { kill } from './loaded-network.ts';
 
-async function startNetwork(t: Test, faultModel: FaultModelName, settings = {}) {
-  const own = await startBenchNetwork({
-    writers: 'listed',
-    durability: 'sync',
-    faultModel,
-    ...settings,
-  });
-  t.teardown(() => own.close());
-  const { network } = own;
+async function startInModel(t: Test, faultModel: FaultModelName, settings = {}) {
+  const network = await startNetwork(t, { faultModel, ...settings });
   const folderOf = (id: number): string => ordererHome(network.home, id);
   const clientAt = (id: number, channel?: string) =>
     new Client({ orderers: [channelUrl(apiUrl(network, id), channel)] });
@@ -49,7 +42,7 @@ async function startNetwork(t: Test, faultModel: FaultModelName, settings = {}) 
 }
 
 t.test('truncated journal: the orderer does not vote, and no transaction is lost', async (t) => {
-  const { network, folderOf, submit, killAll, expectKept } = await startNetwork(t, 'crash');
+  const { network, folderOf, submit, killAll, expectKept } = await startInModel(t, 'crash');
   const supervisor = supervise(network);
   await supervisor.stop([3]);
   const answers: TransactionJson[] = [];
@@ -73,7 +66,7 @@ for (const faultModel of ['byzantine', 'hybrid', 'crash'] as const) {
   t.test(
     `network restart, ${faultModel}: keeps what one intact orderer has answered`,
     async (t) => {
-      const { network, folderOf, submit, killAll, run, expectKept } = await startNetwork(
+      const { network, folderOf, submit, killAll, run, expectKept } = await startInModel(
         t,
         faultModel,
       );
@@ -91,7 +84,7 @@ for (const faultModel of ['byzantine', 'hybrid', 'crash'] as const) {
 }
 
 t.test('network restart: keeps the answers of each channel, after a dry run', async (t) => {
-  const { network, folderOf, submit, clientAt, killAll, run, expectKept } = await startNetwork(
+  const { network, folderOf, submit, clientAt, killAll, run, expectKept } = await startInModel(
     t,
     'crash',
   );
@@ -111,7 +104,7 @@ t.test('network restart: keeps the answers of each channel, after a dry run', as
 });
 
 t.test('network restart: names what it cannot keep, and goes on only when told to', async (t) => {
-  const { network, folderOf, submit, clientAt, killAll, run, expectKept } = await startNetwork(
+  const { network, folderOf, submit, clientAt, killAll, run, expectKept } = await startInModel(
     t,
     'crash',
   );
@@ -136,7 +129,7 @@ t.test('network restart: names what it cannot keep, and goes on only when told t
 
 t.test('network restart: keeps the answers of an orderer of an earlier version', async (t) => {
   const settings = { fastPath: false, strictBlocks: false, proofs: false };
-  const { network, folderOf, submit, killAll, run, expectKept } = await startNetwork(
+  const { network, folderOf, submit, killAll, run, expectKept } = await startInModel(
     t,
     'byzantine',
     settings,

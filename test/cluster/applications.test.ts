@@ -1,10 +1,11 @@
 /** What applications use, against the orderers of a local network. The tests build on each other. */
+
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import t from 'tap';
 import type { ClusterJson, StatisticsJson } from '../../api/formats/json-types.ts';
 import type { Writer } from '../../cli/channel/writers.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { apiUrl } from '../../cli/network/home.ts';
 import {
   Client,
   type ClientOptions,
@@ -14,14 +15,14 @@ import {
   verifyProof,
 } from '../../package/node.ts';
 import { verbatim } from '../networks/command-line.ts';
-import { makeTempFolder } from '../support/temp-folder.ts';
+import { startNetwork } from '../networks/network.ts';
 import { until } from '../support/test-api.ts';
 
-const folder = await makeTempFolder(t);
-const basePort = await findFreeBasePort(4);
-const environment = { VERBATIM_HOME: join(folder, 'home'), VERBATIM_BASE_PORT: String(basePort) };
+const network = await startNetwork(t);
+const folder = dirname(network.home);
+const environment = { VERBATIM_HOME: network.home };
 const run = (words: string, input = '') => verbatim(words.split(' '), environment, input);
-const urlOf = (id: number): string => `http://127.0.0.1:${basePort + id - 1}`;
+const urlOf = (id: number): string => apiUrl(network, id);
 const get = async <T>(id: number, path: string): Promise<T> =>
   (await (await fetch(`${urlOf(id)}/v1/${path}`)).json()) as T;
 
@@ -30,9 +31,6 @@ async function post(id: number, key: string, body: string): Promise<Record<strin
   const url = `${urlOf(id)}/v1/transactions?wait=certified`;
   return (await (await fetch(url, { method: 'POST', headers, body })).json()) as never;
 }
-
-t.teardown(() => run('network down'));
-t.equal((await run('network up')).code, 0);
 
 const data = `\x1b${'ü'.repeat(200_000)}`;
 let firstId: unknown;

@@ -4,21 +4,14 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { auditNetwork } from '../../bench/rest/audit.ts';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, counterHome, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { startNetwork } from '../networks/network.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
-const own = await startBenchNetwork({
-  writers: 'anyone',
-  durability: 'sync',
-  faultModel: 'hybrid',
-  keep: false,
-});
-t.teardown(() => own.close());
-const { network } = own;
+const network = await startNetwork(t, { writers: 'anyone', faultModel: 'hybrid' });
 const client = new Client({ orderers: network.orderers.map((id) => apiUrl(network, id)) });
 const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: network.home });
 const submit = async () =>

@@ -1,10 +1,10 @@
 /** Several channels in the orderers of a REST network, as their clients and operators see them. */
+
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { diskFolder } from '../../base/io/disk.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { ordererHome } from '../../cli/network/home.ts';
 import { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -12,13 +12,11 @@ import { verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { nextIncarnation } from '../../orderer/recovery/incarnation.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { makeFurtherGenesis } from '../networks/further-channels.ts';
-import { makeTempFolder } from '../support/temp-folder.ts';
+import { startNetwork } from '../networks/network.ts';
 
 const ids = [1, 2, 3, 4];
-const home = join(await makeTempFolder(t), 'network');
-const basePort = await findFreeBasePort(ids.length);
-const environment = { VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(basePort) };
-t.teardown(() => verbatim(['network', 'down'], environment));
+const { home, basePort } = await startNetwork(t);
+const environment = { VERBATIM_HOME: home };
 
 async function run(words: string): Promise<void> {
   const result = await verbatim(words.split(' '), environment);
@@ -64,8 +62,6 @@ async function until(
 const untilReady = (channel: string) =>
   Promise.all(ids.map((id) => until(id, channel, ({ ready }) => ready)));
 
-await run('network init');
-await run('network up');
 const blocks = { blue: makeFurtherGenesis(home, 'blue'), red: makeFurtherGenesis(home, 'red') };
 
 t.test('channels: an orderer joins a channel once, and only with a valid block 0', async (t) => {

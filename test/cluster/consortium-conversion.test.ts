@@ -1,4 +1,5 @@
 /** An owner's network with two channels becomes a consortium under load, and its members then change it. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -6,7 +7,6 @@ import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { provideKey } from '../../cli/consortium/own-card.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import {
   apiUrl,
   caFile,
@@ -28,13 +28,11 @@ import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { isCertified } from '../networks/client-load.ts';
 import { commandsIn, createServers, type Server } from '../networks/consortium.ts';
-import { makeTempFolder } from '../support/temp-folder.ts';
-import { kill } from './loaded-network.ts';
+import { kill, reservePlace } from '../networks/network.ts';
 
-const home = join(await makeTempFolder(t), 'founder');
+const { home, basePort } = await reservePlace(t);
 const founder = { ...commandsIn(home), key: keyFile(home, 'admin') };
-process.env['VERBATIM_BASE_PORT'] = String(await findFreeBasePort(4));
-t.teardown(founder.kill);
+process.env['VERBATIM_BASE_PORT'] = String(basePort);
 await founder.require(['network', 'init', '--provider', 'tcp']);
 await founder.require(['network', 'up']);
 await founder.require(['network', 'channels', 'add', 'old']);

@@ -5,7 +5,6 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { apiPort, apiUrl } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
@@ -13,6 +12,7 @@ import { toBlob } from '../../ledger/coordination/jute.ts';
 import { type GatewayProcess, startNetwork } from '../coordination/processes.ts';
 import { connectClient } from '../coordination/service.ts';
 import { Workload } from '../coordination/workload.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { startFaultyProxy } from '../support/faulty-proxy.ts';
 
 const service = await startNetwork(t);
@@ -34,7 +34,7 @@ async function restart(gateway: GatewayProcess, environment = {}): Promise<Gatew
 }
 
 t.test('coordination: histories are linearizable under kills, pauses and partitions', async (t) => {
-  const basePort = await findFreeBasePort(4);
+  const basePort = await reserveBasePort(t);
   const faults = { chunkBytesMax: 1 << 16, breakProbability: 0, isBlackhole: false };
   const proxies = network.orderers.map((id) => {
     const address = `127.0.0.1:${basePort + id - 1}`;

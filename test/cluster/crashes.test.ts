@@ -3,15 +3,13 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
-import { ordererPids, startBenchNetwork } from '../../bench/rest/network.ts';
 import { ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { ClientLoad } from '../networks/client-load.ts';
+import { startNetwork } from '../networks/network.ts';
 import { ServedChains } from './served-chains.ts';
 
-const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
-t.teardown(() => own.close());
-const { network } = own;
+const network = await startNetwork(t);
 const orderers = network.orderers;
 const chains = new ServedChains(network);
 const load = new ClientLoad(network, chains.onSent);
@@ -41,7 +39,7 @@ t.test('crash: the primary is killed', async (t) => {
 
 t.test('suspension: the primary is suspended, and resumed after it was replaced', async (t) => {
   const suspended = await waitUntilAllVote(network);
-  const pid = ordererPids(own)[suspended - 1]!;
+  const pid = supervise(network).pid(suspended)!;
   process.kill(pid, 'SIGSTOP');
   await load.waitForProgress();
   process.kill(pid, 'SIGCONT');

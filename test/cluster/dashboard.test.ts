@@ -3,7 +3,6 @@
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, readGenesisFile } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -16,13 +15,12 @@ import {
   skipReason,
   verify,
 } from '../dashboard/browser.ts';
+import { startNetwork } from '../networks/network.ts';
 
 const openTab = createTabOpener(t);
 
 t.test('dashboard: shows how a killed primary is replaced', { skip: skipReason() }, async (t) => {
-  const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
-  t.teardown(() => own.close());
-  const { network } = own;
+  const network = await startNetwork(t);
   const primary = await waitUntilAllVote(network);
   const url = apiUrl(network, (primary % 4) + 1);
   const { page, errors } = await openTab(t);

@@ -18,7 +18,6 @@ import {
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { writePidFile } from '../../cli/machine/processes.ts';
 import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
@@ -28,14 +27,13 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { Arena } from '../../orderer/journal/arena.ts';
 import { decodeHeader, Group, groupSize, sectorBytes } from '../../orderer/journal/group.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { startNetwork } from '../networks/network.ts';
 import { Auditor } from '../support/auditor.ts';
 import { openLedger } from '../support/damaged-ledger.ts';
 import { createEarlierLedger } from '../support/earlier-ledger.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';
 
-const own = await startBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });
-t.teardown(() => own.close());
-const { network } = own;
+const network = await startNetwork(t, { writers: 'anyone' });
 /** The orderer with the damaged files. */
 const id = 4;
 const url = apiUrl(network, id);

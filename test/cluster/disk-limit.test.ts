@@ -1,12 +1,13 @@
 /** The limit of the disk at four real orderers: set by hand, and shared by two channels. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { logFileIn } from '../../cli/machine/launch.ts';
 import { apiUrl, channelUrl, ordererHome } from '../../cli/network/home.ts';
 import { readSettingsFile, settingsFile } from '../../cli/network/orderer-settings.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { createNetwork, startOrderers } from '../networks/network.ts';
 import { sizeOf } from '../support/folder-size.ts';
 import { until } from '../support/programs.ts';
 
@@ -27,9 +28,7 @@ async function write(urls: readonly string[], eachBytes: number, bytes: number):
 }
 
 t.test('disk limit: one that is set by hand holds, also after a channel is added', async (t) => {
-  const own = await createBenchNetwork({ writers: 'anyone', durability: 'sync' });
-  t.teardown(() => own.close());
-  const { network } = own;
+  const network = await createNetwork(t, { writers: 'anyone' });
   const homes = network.orderers.map((id) => ordererHome(network.home, id));
   const urls = network.orderers.map((id) => apiUrl(network, id));
   const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: network.home });
@@ -50,7 +49,7 @@ t.test('disk limit: one that is set by hand holds, also after a channel is added
       file,
       JSON.stringify({ ...readSettingsFile(file), ledger: { keepGigabytes: 0.05 } }),
     );
-  await own.start();
+  await startOrderers(network);
   t.match(await run('network', 'settings', 'keepGigabytes=0.05'), {
     code: 2,
     stderr: '`verbatim network limit 0.05`',

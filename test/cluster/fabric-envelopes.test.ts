@@ -1,22 +1,15 @@
-import { join } from 'node:path';
 import t from 'tap';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { reservePlace } from '../networks/network.ts';
 import { readBlock } from '../support/block-reader.ts';
-import { makeTempFolder } from '../support/temp-folder.ts';
 import { fabricChain } from '../support/vectors.ts';
 
 t.test('fabric: endorsed envelopes are ordered unchanged', async (t) => {
-  const basePort = await findFreeBasePort(4);
-  const environment = {
-    VERBATIM_HOME: join(await makeTempFolder(t), 'home'),
-    VERBATIM_BASE_PORT: String(basePort),
-  };
+  const { basePort, environment } = await reservePlace(t);
   const run = async (args: string): Promise<void> => {
     const { code, stderr } = await verbatim(args.split(' '), environment);
     t.equal(code, 0, `${args}: ${stderr}`);
   };
-  t.teardown(() => verbatim(['network', 'down'], environment));
   await run('network init --channel mychannel --writers anyone');
   await run('network up');
 

@@ -1,4 +1,5 @@
 /** The certificates of all Fabric orderers and of their administrator expire, and the manual's steps renew them. */
+import { reserveBasePort } from '../networks/ports.ts';
 import 'reflect-metadata';
 import { createPrivateKey, webcrypto } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,9 +10,7 @@ import { parseDocument } from 'yaml';
 import { createFabricNetwork, readOrderer } from '../../cli/fabric/create-network.ts';
 import * as homes from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
-import { portsOf } from '../../cli/fabric/orderers.ts';
 import { createIdentity, organisationFolder } from '../../cli/fabric/organisation.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { readMspFolder } from '../../fabric/settings/msp-folder.ts';
 import { createConfigBlock } from '../../ledger/config/fabric-genesis.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -27,7 +26,7 @@ const nowMs = 1_000 * Math.floor(Date.now() / 1_000);
 const [soonMs, pastMs] = [nowMs + 10 * dayMs, nowMs - 2 * dayMs];
 const parent = await makeTempFolder(t);
 const [home, channel, ids] = [join(parent, 'home'), 'mychannel', [1, 2, 3, 4]];
-const basePort = await findFreeBasePort(4, undefined, portsOf);
+const basePort = await reserveBasePort(t);
 const run = (...args: string[]) => verbatim(['fabric', ...args], { VERBATIM_HOME: home });
 t.teardown(() => run('network', 'down'));
 

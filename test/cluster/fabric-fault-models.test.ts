@@ -1,4 +1,5 @@
 /** Fabric networks in the fault models `crash` and `hybrid` make blocks that peers accept. */
+
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,8 +11,7 @@ import {
   operationsPort,
   ordererFolder,
 } from '../../cli/fabric/home.ts';
-import { ordererProgram, portsOf, superviseFabric } from '../../cli/fabric/orderers.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { ordererProgram, superviseFabric } from '../../cli/fabric/orderers.ts';
 import { provideCounter } from '../../cli/network/counters.ts';
 import { stopCounter } from '../../cli/supervisor/counters.ts';
 import { Supervisor } from '../../cli/supervisor/supervisor.ts';
@@ -19,6 +19,7 @@ import { createCounter } from '../../counter/process/folder.ts';
 import { formatCounter } from '../../ledger/counters.ts';
 import { joinSecondChannel, startNetwork } from '../fabric/support/cli-network.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import type { CommandResult } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
@@ -104,7 +105,7 @@ t.test(
 t.test('fabric network: on other machines, only the lost counter is replaced', async (t) => {
   const folder = await makeTempFolder(t);
   const home = join(folder, 'home');
-  const basePort = await findFreeBasePort(3, undefined, portsOf);
+  const basePort = await reserveBasePort(t);
   const environment = { VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(basePort) };
   const run = (args: string) => verbatim(['fabric', ...args.split(' ')], environment);
   const created = await run('network --fault-model hybrid --hosts 127.0.0.1 127.0.0.2 127.0.0.3');

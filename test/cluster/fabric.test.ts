@@ -16,13 +16,12 @@ import {
   restUrl,
 } from '../../cli/fabric/home.ts';
 import { fetchConfig } from '../../cli/fabric/orderer-client.ts';
-import { portsOf } from '../../cli/fabric/orderers.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
 import { hasFastPath } from '../../ledger/fabric/fast-path-field.ts';
 import { joinSecondChannel } from '../fabric/support/cli-network.ts';
 import { connect, Responses, signedEnvelope } from '../fabric/support/grpc-fixture.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 /** Orders a transaction of Org1 at one orderer and reads it from another, with Hyperledger's packages. */
@@ -75,7 +74,7 @@ async function orderTransaction(t: Test, home: string, from: number, to: number)
 
 t.test('fabric network: starts, continues after a crash, and changes its orderers', async (t) => {
   const home = join(await makeTempFolder(t), 'home');
-  const basePort = await findFreeBasePort(5, undefined, portsOf);
+  const basePort = await reserveBasePort(t);
   const environment = { VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(basePort) };
   /** Runs a command, expects that it succeeds, and returns its output. */
   const run = async (args: string): Promise<string> => {

@@ -1,18 +1,19 @@
 /** Five orderers under load: two crash, and the channel then changes between all three fault models. */
+
 import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
-import { clientOf } from '../../bench/rest/network.ts';
 import { apiUrl, genesisFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
 import { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { kill, startLoadedNetwork } from './loaded-network.ts';
+import { kill } from '../networks/network.ts';
+import { startLoadedNetwork } from './loaded-network.ts';
 
-const { network, load, run, succeed, audit } = await startLoadedNetwork(
-  t,
-  '--orderers 5 --fault-model crash',
-);
-const client = clientOf(network, 5);
+const { network, load, run, succeed, audit } = await startLoadedNetwork(t, {
+  orderers: 5,
+  faultModel: 'crash',
+});
+const client = new Client({ orderers: [apiUrl(network, 5)] });
 /** With the model under which each was certified. */
 const receipts: [string, string][] = [];
 

@@ -1,19 +1,17 @@
 /** A network whose orderers run on other machines: here, on other loopback addresses. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { counterProgram } from '../../cli/machine/launch.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { counterHome } from '../../cli/network/home.ts';
 import { ordererProgram } from '../../cli/network/orderers.ts';
 import { readCounter } from '../../counter/process/folder.ts';
 import { verbatim } from '../networks/command-line.ts';
-import { makeTempFolder } from '../support/temp-folder.ts';
+import { reservePlace } from '../networks/network.ts';
 
-const folder = await makeTempFolder(t);
-const home = join(folder, 'first');
-const environment = { VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(await findFreeBasePort(1)) };
+const { folder, home, environment } = await reservePlace(t);
 const run = (...args: string[]) => verbatim(args, environment, 'hello');
 const ids = [1, 2, 3];
 const machine = (id: number): string => join(folder, `machine${id}`);

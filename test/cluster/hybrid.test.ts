@@ -1,4 +1,5 @@
 /** Three orderers and their counters under load: each failure of `docs/backup.md`, and its recovery. */
+
 import { copyFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -7,12 +8,12 @@ import { fetchConfig } from '../../cli/channel/config-change.ts';
 import { apiUrl, counterHome, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { stateFileName } from '../../counter/process/state-file.ts';
-import { kill, startLoadedNetwork } from './loaded-network.ts';
+import { kill } from '../networks/network.ts';
+import { startLoadedNetwork } from './loaded-network.ts';
 
-const { network, load, run, succeed, audit } = await startLoadedNetwork(
-  t,
-  '--orderers 3 --fault-model hybrid',
-);
+const { network, load, run, succeed, audit } = await startLoadedNetwork(t, {
+  faultModel: 'hybrid',
+});
 const orderer = (id: number): string => ordererHome(network.home, id);
 const counter = (id: number): string => counterHome(network.home, id);
 const stateOf = (id: number): string => join(counter(id), stateFileName);

@@ -13,15 +13,13 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiPort, apiUrl, joiningFile, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { startNetwork } from '../networks/network.ts';
 
-const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
-t.teardown(() => own.close());
-const { network } = own;
+const network = await startNetwork(t);
 const { home } = network;
 const client = new Client({ orderers: network.orderers.map((id) => apiUrl(network, id)) });
 const run = (args: string) => verbatim(['network', ...args.split(' ')], { VERBATIM_HOME: home });

@@ -1,30 +1,28 @@
 /** The commands work with the longest names of channels, members and sockets, and the highest number of an orderer. */
+
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { draftChange } from '../../cli/consortium/draft.ts';
 import { readProposal, writeProposal } from '../../cli/consortium/proposal-file.ts';
 import { readTerms, verifyChains } from '../../cli/consortium/review.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { createServers, type Server, untilReady } from '../networks/consortium.ts';
-import { makeTempFolder } from '../support/temp-folder.ts';
+import { reservePlace } from '../networks/network.ts';
 
 /** They differ only at their ends. */
 const [first, further] = ['1', '2'].map((end) => end.padStart(249, 'x')) as [string, string];
 
 t.test("longest names: an owner's commands work in all channels", async (t) => {
-  const folder = await makeTempFolder(t);
-  const home = join(folder, 'home');
+  const { folder, home, basePort } = await reservePlace(t);
   // The sockets of the first channel just fit.
   const temporary = join(folder, 't').padEnd(82, 't');
   mkdirSync(temporary);
   const environment = {
     VERBATIM_HOME: home,
-    VERBATIM_BASE_PORT: String(await findFreeBasePort(5)),
+    VERBATIM_BASE_PORT: String(basePort),
     TMPDIR: temporary,
   };
-  t.teardown(() => verbatim(['network', 'down'], environment));
   const run = async (...args: string[]) => {
     const { code, stdout, stderr } = await verbatim(args, environment, 'data');
     if (code !== 0 || /too long|not recorded/.test(stderr)) throw new Error(`${args}: ${stderr}`);

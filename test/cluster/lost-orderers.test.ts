@@ -3,15 +3,13 @@
 import { rmSync } from 'node:fs';
 import t from 'tap';
 import { auditNetwork } from '../../bench/rest/audit.ts';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { startNetwork } from '../networks/network.ts';
 
-const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
-t.teardown(() => own.close());
-const { network } = own;
+const network = await startNetwork(t);
 const client = new Client({ orderers: network.orderers.map((id) => apiUrl(network, id)) });
 const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: network.home });
 

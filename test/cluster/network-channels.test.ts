@@ -1,4 +1,5 @@
 /** `verbatim network channels`, and changes of the members in a hybrid network with two channels. */
+
 import {
   copyFileSync,
   existsSync,
@@ -14,7 +15,6 @@ import t, { type Test } from 'tap';
 import { openAdministration } from '../../cli/channel/administration.ts';
 import { changeConfig, fetchConfig } from '../../cli/channel/config-change.ts';
 import { useCredentials } from '../../cli/client/credentials.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { createOwnClients } from '../../cli/network/clients.ts';
 import { makeKey } from '../../cli/network/create-network.ts';
 import {
@@ -31,13 +31,11 @@ import {
 import { supervise } from '../../cli/network/orderers.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { verbatim } from '../networks/command-line.ts';
-import { makeTempFolder } from '../support/temp-folder.ts';
+import { reservePlace } from '../networks/network.ts';
 
-const home = join(await makeTempFolder(t), 'home');
-const environment = { VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(await findFreeBasePort(5)) };
+const { home, environment } = await reservePlace(t);
 const run = (words: string, input?: string) => verbatim(words.split(' '), environment, input);
 const [adminKey, spare] = [keyFile(home, 'admin'), join(home, 'spare.pem')];
-t.teardown(() => run('network down'));
 
 /** Runs a command, expects that it succeeds, and returns its output. */
 async function succeed(t: Test, words: string, input?: string): Promise<string> {

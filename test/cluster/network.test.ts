@@ -1,16 +1,14 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import t from 'tap';
 import { pidFileIn } from '../../cli/machine/launch.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { findRunningPid } from '../../cli/machine/processes.ts';
 import { ordererHome } from '../../cli/network/home.ts';
 import { commandLine, verbatim } from '../networks/command-line.ts';
+import { reservePlace } from '../networks/network.ts';
 import { allowedCores } from '../support/allowed-cores.ts';
-import { makeTempFolder } from '../support/temp-folder.ts';
 
 /** Runs `npm start` in a process group of its own, like a terminal that can be closed. */
 function openTerminal(environment: Readonly<Record<string, string>>) {
@@ -54,18 +52,13 @@ const releasedMetrics = `
   .split(/\s+/);
 
 t.test('network: the chain continues after a crash, and after a restart', async (t) => {
-  const environment = {
-    VERBATIM_HOME: join(await makeTempFolder(t), 'home'),
-    VERBATIM_BASE_PORT: String(await findFreeBasePort(4)),
-    VERBATIM_LOG_LEVEL: 'debug',
-  };
+  const environment = { ...(await reservePlace(t)).environment, VERBATIM_LOG_LEVEL: 'debug' };
   /** Runs a command, expects that it succeeds, and returns its output. */
   const run = async (args: string, input?: string): Promise<string> => {
     const { code, stdout, stderr } = await verbatim(args.split(' '), environment, input);
     t.equal(code, 0, `${args}: ${stderr}`);
     return stdout;
   };
-  t.teardown(() => verbatim(['network', 'down'], environment));
 
   const binding = { ...environment, VERBATIM_BIND_TO_CORE: 'true' };
   t.match(await verbatim(['network', 'up'], binding), { code: 0 });
@@ -119,12 +112,7 @@ t.test('network: the chain continues after a crash, and after a restart', async 
 });
 
 t.test('network: a single orderer keeps all cores', async (t) => {
-  const environment = {
-    VERBATIM_HOME: join(await makeTempFolder(t), 'home'),
-    VERBATIM_BASE_PORT: String(await findFreeBasePort(1)),
-    VERBATIM_BIND_TO_CORE: 'true',
-  };
-  t.teardown(() => verbatim(['network', 'down'], environment));
+  const environment = { ...(await reservePlace(t)).environment, VERBATIM_BIND_TO_CORE: 'true' };
   t.match(await verbatim(['network', 'up', '--orderers', '1'], environment), { code: 0 });
   // Its settings have the addresses of sixteen orderers.
   const pid = findRunningPid(pidFileIn(ordererHome(environment.VERBATIM_HOME, 1)))!;

@@ -5,20 +5,17 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { auditNetwork } from '../../bench/rest/audit.ts';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { startNetwork } from '../networks/network.ts';
 
-const own = await startBenchNetwork({
+const network = await startNetwork(t, {
   writers: 'anyone',
   durability: 'memory',
   faultModel: 'crash',
-  keep: false,
 });
-t.teardown(() => own.close());
-const { network } = own;
 const client = new Client({ orderers: network.orderers.map((id) => apiUrl(network, id)) });
 const restart = () => verbatim(['network', 'restart'], { VERBATIM_HOME: network.home });
 

@@ -5,18 +5,16 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, genesisFile, keyFile } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import type { Receipt } from '../../ledger/verify/receipt.ts';
 import { examples, python, skipReason } from '../examples/python.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { startNetwork } from '../networks/network.ts';
 import { findSchemaViolations } from '../support/openapi-check.ts';
 
 // In this mode, orderers that are killed lose their votes, so the administrator can restart them.
-const own = await startBenchNetwork({ writers: 'listed', durability: 'memory', keep: false });
-t.teardown(() => own.close());
-const { network } = own;
+const network = await startNetwork(t, { durability: 'memory' });
 const url = apiUrl(network, 1);
 const genesis = genesisFile(network.home);
 const example = (...args: string[]) => python(join(examples, 'client.py'), ...args);

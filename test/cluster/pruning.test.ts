@@ -4,7 +4,6 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import {
   apiUrl,
@@ -22,16 +21,9 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verifyCheckpoint } from '../../proofs/checkpoint.ts';
 import { verifyProof } from '../../proofs/proof.ts';
 import { verbatim } from '../networks/command-line.ts';
-import { kill } from './loaded-network.ts';
+import { createNetwork, kill } from '../networks/network.ts';
 
-const own = await createBenchNetwork({
-  writers: 'listed',
-  durability: 'sync',
-  faultModel: 'crash',
-  keep: false,
-});
-t.teardown(() => own.close());
-const { network } = own;
+const network = await createNetwork(t, { faultModel: 'crash' });
 const { home, channel, orderers } = network;
 for (const id of orderers) {
   const file = settingsFile(ordererHome(home, id));

@@ -6,18 +6,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { toHex } from '../../base/text.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { openNetwork, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { ClientLoad } from '../networks/client-load.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { startNetwork } from '../networks/network.ts';
 
-const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
-t.teardown(() => own.close());
-const { home } = own.network;
-const load = new ClientLoad(own.network, () => {});
+const network = await startNetwork(t);
+const { home } = network;
+const load = new ClientLoad(network, () => {});
 
 async function changeMembers(t: Test, args: string): Promise<void> {
   const { code, stderr } = await verbatim(['network', ...args.split(' ')], {
@@ -28,8 +27,8 @@ async function changeMembers(t: Test, args: string): Promise<void> {
 }
 
 async function kill(id: number): Promise<void> {
-  supervise(own.network).signal(id, 'SIGKILL');
-  while (supervise(own.network).isRunning(id)) await sleep(5);
+  supervise(network).signal(id, 'SIGKILL');
+  while (supervise(network).isRunning(id)) await sleep(5);
 }
 
 t.test('reconfiguration: orderers join, leave and are replaced (S12, U4)', async (t) => {
@@ -38,7 +37,7 @@ t.test('reconfiguration: orderers join, leave and are replaced (S12, U4)', async
   rmSync(ordererHome(home, 4), { recursive: true });
   await changeMembers(t, 'add');
   await changeMembers(t, 'replace 4');
-  supervise(own.network).signal(2, 'SIGSTOP');
+  supervise(network).signal(2, 'SIGSTOP');
   await changeMembers(t, 'remove 2');
   t.strictSame(openNetwork(home).orderers, [1, 3, 4, 5]);
   await changeMembers(t, 'rekey 1');

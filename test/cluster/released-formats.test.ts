@@ -11,25 +11,26 @@
  *     verbatim submit --lines                            further ones, which orderer 2 lacks
  *     verbatim network kill 1                            and then all others
  */
-import { readFile, writeFile } from 'node:fs/promises';
+
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { Client } from '../../client/client.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { reservePlace } from '../networks/network.ts';
 import { releasedFormats, unpackReleased } from '../networks/released-network.ts';
-import { makeTempFolder } from '../support/temp-folder.ts';
 
 type Chain = Pick<Awaited<ReturnType<typeof unpackReleased>>, 'blocks' | 'transactions'>;
 
 for (const format of releasedFormats) {
   t.test(`${format}: a stored network opens, and its chain goes on`, async (t) => {
-    const home = await makeTempFolder(t);
+    const { home, basePort } = await reservePlace(t);
+    await mkdir(home, { mode: 0o700 });
     const contents = await unpackReleased(format, home);
     const environment = {
       VERBATIM_HOME: home,
-      VERBATIM_BASE_PORT: String(await findFreeBasePort(5)),
+      VERBATIM_BASE_PORT: String(basePort),
       // The archive is a copy of the newest state, so the orderers need not recover.
       VERBATIM_COPIED_FOLDER: 'vote',
     };
@@ -38,7 +39,6 @@ for (const format of releasedFormats) {
       t.equal(result.code, 0, `${args}: ${JSON.stringify(result)}`);
       return result.stdout;
     };
-    t.teardown(() => verbatim(['network', 'down'], environment));
 
     const { orderers, faultModel } = JSON.parse(await readFile(join(home, 'network.json'), 'utf8'));
     if (faultModel === 'hybrid') {
@@ -46,7 +46,6 @@ for (const format of releasedFormats) {
       t.match(await verbatim(['network', 'up'], environment), { stderr: /network restart/ });
       t.match(await run('network restart'), `continues with block ${contents.blocks.length},`);
     } else t.match(await run('network up'), new RegExp(`^Ready: ${orderers.join(', ')}$`, 'm'));
-    const base = Number(environment.VERBATIM_BASE_PORT);
     const token = await readFile(join(home, 'client/token'), 'utf8').catch(() => '');
     const headers = token === '' ? {} : { authorization: `Bearer ${token.trim()}` };
     const checkChain = async (url: string, { blocks, transactions }: Chain): Promise<void> => {
@@ -56,14 +55,14 @@ for (const format of releasedFormats) {
       for (const { id, block, index } of transactions)
         t.match(await get(`transactions/${id}`), { block: { number: block, index } });
     };
-    await checkChain(`http://127.0.0.1:${base}`, contents);
+    await checkChain(`http://127.0.0.1:${basePort}`, contents);
 
     const next = contents.blocks.length + (faultModel === 'hybrid' ? 1 : 0);
     t.match(await run('submit', 'new'), new RegExp(`block ${next}, index 0`));
-    for (let port = base; port < base + orderers.length; port++)
+    for (let port = basePort; port < basePort + orderers.length; port++)
       await run(`verify chain --from localhost:${port}`);
     if (contents.remembered !== undefined) {
-      const client = new Client({ orderers: [`http://127.0.0.1:${base}`] });
+      const client = new Client({ orderers: [`http://127.0.0.1:${basePort}`] });
       await t.rejects(client.submit(Buffer.from(contents.remembered, 'base64')), /pruned/);
     }
     if (contents.checkpoint !== undefined) {
@@ -72,7 +71,7 @@ for (const format of releasedFormats) {
     }
 
     for (const [name, chain] of Object.entries(contents.channels ?? {})) {
-      const url = `http://127.0.0.1:${base}/channels/${name}`;
+      const url = `http://127.0.0.1:${basePort}/channels/${name}`;
       while (!(await fetch(`${url}/readyz`)).ok) await sleep(100);
       await checkChain(url, chain);
       const submitted = await fetch(`${url}/v1/transactions?wait=certified`, {

@@ -1,29 +1,21 @@
 /** Orderers that this machine's commands did not start are administered by URL. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { initNetwork } from '../../cli/network/create-network.ts';
 import { fetchHealth } from '../../cli/network/health.ts';
 import { apiPort, apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { ordererProgram } from '../../cli/network/orderers.ts';
 import { verbatim } from '../networks/command-line.ts';
-import { makeTempFolder } from '../support/temp-folder.ts';
+import { createNetwork } from '../networks/network.ts';
 
 const title = 'network: add, rekey, replace, remove, settings and restart work by URL';
 t.test(title, async (t: Test) => {
-  const home = join(await makeTempFolder(t), 'home');
-  const network = await initNetwork(home, {
-    channel: 'main',
-    orderers: 4,
-    writers: 'listed',
-    durability: 'sync',
-    provider: 'tcp',
-    basePort: await findFreeBasePort(5),
-  });
+  const network = await createNetwork(t, { provider: 'tcp' });
+  const { home } = network;
   const orderers = new Map<number, ChildProcess>();
   const start = (id: number): void => {
     const args = [ordererProgram, '--home', ordererHome(home, id)];
@@ -34,9 +26,6 @@ t.test(title, async (t: Test) => {
     orderer.kill();
     await once(orderer, 'exit');
   };
-  t.teardown(() => {
-    for (const orderer of orderers.values()) orderer.kill('SIGKILL');
-  });
   const waitUntilReady = async (): Promise<void> => {
     for (const id of network.orderers) {
       while ((await fetchHealth(apiUrl(network, id)))?.status !== 'pass') await sleep(20);

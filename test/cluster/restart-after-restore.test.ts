@@ -1,8 +1,8 @@
 /** All orderers go back to a backup, after which writers, settings, channels and members were changed. */
+
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { surveyNetwork } from '../../cli/channel/administration.ts';
 import { createJoiningFolder } from '../../cli/members/joining-folder.ts';
 import { fetchHeight } from '../../cli/network/health.ts';
@@ -11,11 +11,10 @@ import { newestConfigFile } from '../../cli/network/newest-config.ts';
 import { fetchChannelState, supervise } from '../../cli/network/orderers.ts';
 import { waitForState } from '../../cli/supervisor/orderer-state.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { startNetwork } from '../networks/network.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
-const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
-t.teardown(() => own.close());
-const { network } = own;
+const network = await startNetwork(t);
 const { home } = network;
 const supervisor = supervise(network);
 const folder = await makeTempFolder(t);

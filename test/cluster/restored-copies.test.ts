@@ -5,17 +5,15 @@ import { renameSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { auditNetwork } from '../../bench/rest/audit.ts';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { fetchHealth } from '../../cli/network/health.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { startNetwork } from '../networks/network.ts';
 import { copyLiveFolder } from '../support/live-copy.ts';
 
-const own = await startBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });
-t.teardown(() => own.close());
-const { network } = own;
+const network = await startNetwork(t, { writers: 'anyone' });
 const client = new Client({ orderers: network.orderers.map((id) => apiUrl(network, id)) });
 const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: network.home });
 

@@ -1,13 +1,14 @@
 /** `verbatim scrub` on real orderers, with their keys, settings and counters. `test/scrub/` has the files of a channel. */
+
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { channelFolder, ordererFolder } from '../../cli/fabric/home.ts';
 import { counterHome, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { startNetwork } from '../fabric/support/cli-network.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { createNetwork } from '../networks/network.ts';
 import { filesIn, uncheckedFilesIn } from '../recovery/file-damage.ts';
 
 function halve(path: string): void {
@@ -16,14 +17,8 @@ function halve(path: string): void {
 }
 
 t.test('scrub: covers all files of a REST orderer and of its counter', async (t) => {
-  const own = await createBenchNetwork({
-    writers: 'listed',
-    durability: 'sync',
-    faultModel: 'hybrid',
-    keep: false,
-  });
-  t.teardown(() => own.close());
-  const { home } = own.network;
+  const network = await createNetwork(t, { faultModel: 'hybrid' });
+  const { home } = network;
   const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: home });
   await run('network', 'up');
   t.match(await run('network', 'channels', 'add', 'second'), { code: 0 });
@@ -55,7 +50,7 @@ t.test('scrub: covers all files of a REST orderer and of its counter', async (t)
   });
 
   writeFileSync(join(first, 'orderer.json'), settings);
-  await supervise(own.network).stop([2]);
+  await supervise(network).stop([2]);
   rmSync(join(second, 'ledger'), { recursive: true });
   t.match(await run('scrub', '--home', first), {
     stdout: /^Orderer 2: \d+ blocks, 1 damaged$/m,

@@ -2,20 +2,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
-import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, ordererHome, transportAddresses } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
+import { createNetwork } from '../networks/network.ts';
 
 t.test('fallback: an orderer that shm does not reach is connected by tcp (X23)', async (t) => {
-  const own = await createBenchNetwork({
-    writers: 'listed',
-    durability: 'sync',
-    provider: 'shm',
-    keep: false,
-  });
-  t.teardown(() => own.close());
-  const { network } = own;
+  const network = await createNetwork(t, { provider: 'shm' });
   const fallback = transportAddresses(network, 'tcp', network.orderers);
   for (const id of network.orderers) {
     const file = join(ordererHome(network.home, id), 'orderer.json');

@@ -4,16 +4,14 @@ import { renameSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { auditNetwork } from '../../bench/rest/audit.ts';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { startNetwork } from '../networks/network.ts';
 import { copyLiveFolder } from '../support/live-copy.ts';
 
-const own = await startBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });
-t.teardown(() => own.close());
-const { network } = own;
+const network = await startNetwork(t, { writers: 'anyone' });
 const clientOf = (id: number) => new Client({ orderers: [apiUrl(network, id)] });
 // The copies know as little of their age as after a snapshot of a volume.
 const environment = { VERBATIM_HOME: network.home, VERBATIM_COPIED_FOLDER: 'vote' };

@@ -1,14 +1,14 @@
 /** Files that an orderer cannot do without, on a disk that cannot read them. */
+
 import { readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { genesisFile, networkFile, ordererHome } from '../../cli/network/home.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { createNetwork } from '../networks/network.ts';
 
-const own = await createBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });
-t.teardown(() => own.close());
-const { home } = own.network;
+const network = await createNetwork(t, { writers: 'anyone' });
+const { home } = network;
 const run = (args: string) => verbatim(args.split(' '), { VERBATIM_HOME: home });
 
 /** Runs `work` while every read of the file fails with EIO, as on a bad sector. */

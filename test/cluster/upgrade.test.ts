@@ -4,19 +4,17 @@
  * checkout in that folder.
  */
 
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
 import type { ClusterJson } from '../../api/formats/json-types.ts';
 import { version } from '../../base/version.ts';
-import { findBuild } from '../../bench/rest/build.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
-import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { fetchConfigBlock, findAdministrator } from '../../cli/channel/config-change.ts';
-import { apiUrl, keyFile } from '../../cli/network/home.ts';
+import { apiUrl, keyFile, type Network, openNetwork } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { withImpliedSettings } from '../../cli/network/versions.ts';
 import { Client } from '../../client/client.ts';
@@ -25,6 +23,7 @@ import { configOf, configUpdate } from '../../ledger/updates/update.ts';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
 import { ClientLoad } from '../networks/client-load.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { createNetwork, reservePlace } from '../networks/network.ts';
 import { operationsPort } from '../networks/operations-port.ts';
 import {
   buildEarlierVersion,
@@ -38,16 +37,21 @@ import { ServedChains } from './served-chains.ts';
 const [earlier, next] = [buildEarlierVersion(), buildNextVersion()];
 for (const { folder } of [earlier, next]) t.teardown(() => rmSync(folder, { recursive: true }));
 const buildFolder = process.env['VERBATIM_EARLIER_BUILD'];
-const build = buildFolder === undefined ? undefined : findBuild(buildFolder);
-const own = await createBenchNetwork({
-  writers: 'listed',
-  durability: 'sync',
-  ...(build ? { build } : { fastPath: false, strictBlocks: false, proofs: false }),
-});
-t.teardown(() => own.close());
-const { network } = own;
+const build = buildFolder === undefined ? undefined : resolve(buildFolder);
+
+/** The other build creates the network itself, because its files may have another format. */
+async function createNetworkOf(build: string): Promise<Network> {
+  const { home, environment } = await reservePlace(t);
+  const args = [join(build, 'out/deploy/cli.js'), 'network', 'init'];
+  execFileSync(process.execPath, args, { env: { ...process.env, ...environment } });
+  return openNetwork(home);
+}
+
+const network = await (build
+  ? createNetworkOf(build)
+  : createNetwork(t, { fastPath: false, strictBlocks: false, proofs: false }));
 const ids = network.orderers;
-const earlierProgram = build?.orderer ?? earlier.program;
+const earlierProgram = build ? join(build, 'out/orderer/main.js') : earlier.program;
 await supervise(network).launch(ids, { detached: false, program: earlierProgram });
 await waitUntilAllVote(network);
 const chains = new ServedChains(network);

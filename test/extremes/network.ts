@@ -2,16 +2,14 @@
  * Takes real orderers through the life of a channel, for each of several cases of settings. Each case has a channel of
  * its own, so that all share the starts of the processes, which take most of the time.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { joinChannel } from '../../cli/network/channels.ts';
 import {
   createGenesisBlock,
-  initNetwork,
   type NetworkOptions,
   ordererKeyFile,
 } from '../../cli/network/create-network.ts';
@@ -23,9 +21,8 @@ import { agreedPartOf, withCard } from '../../ledger/consortium/agreed-part.ts';
 import { changeOf } from '../../ledger/consortium/terms.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { kill } from '../cluster/loaded-network.ts';
+import { createNetwork, kill } from '../networks/network.ts';
 import { cardOf } from '../support/consortium-parties.ts';
-import { makeTempFolder } from '../support/temp-folder.ts';
 import { ExtremeChannel, type Keys } from './channel.ts';
 import { type Case, shortWindow } from './settings.ts';
 
@@ -51,7 +48,7 @@ const channelsAtOnce = 4;
 
 export async function runCases(t: Test, run: Run): Promise<void> {
   const { cases, prunedWindowMax = 16 } = run;
-  const { network, channels, start } = await startNetwork(t, run);
+  const { network, channels, start } = await startChannels(t, run);
   const { window, checkpointInterval, depth } = shortWindow;
   const usual = { ...channels[0]!.config.settings, window, checkpointInterval, depth };
   const extremes = channels.map((channel, index) => channel.settingsOf(cases[index]!, usual));
@@ -146,18 +143,10 @@ function withPruning(channel: ExtremeChannel, settings: ChannelSettings): Channe
   return { ...pruned, blockEnvelopesMax, batchEnvelopesMax };
 }
 
-async function startNetwork(t: Test, run: Run) {
+async function startChannels(t: Test, run: Run) {
   const { cases, orderers = 4, variables, hasMembers = false, idleChannels = 0, ...options } = run;
-  const network = await initNetwork(join(await makeTempFolder(t), 'home'), {
-    ...options,
-    channel: channelName(0),
-    basePort: await findFreeBasePort(orderers),
-    orderers,
-    writers: 'listed',
-    durability: 'sync',
-  });
+  const network = await createNetwork(t, { ...options, channel: channelName(0), orderers });
   const supervisor = supervise(network);
-  t.teardown(() => supervisor.stop());
   const start = async (more = {}): Promise<void> => {
     const environment = { ...process.env, ...variables, ...more };
     await supervisor.launch(network.orderers, { detached: false, environment });

@@ -1,11 +1,11 @@
 /** A local network of real orderer processes, which is operated by the command `verbatim` and by signals. */
+
 import { execFile, spawn } from 'node:child_process';
-import { createPrivateKey, type KeyObject, randomInt } from 'node:crypto';
-import { once } from 'node:events';
+import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { closeSync, existsSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createOwner, reserveBasePort } from '../networks/ports.ts';
 import type { Warning } from './history.ts';
 import { Links, type Target } from './links.ts';
 
@@ -32,8 +32,6 @@ const channelSettings = [
 ];
 /** The folder of a removed orderer is deleted, so that its id is used again. */
 export const ids = [1, 2, 3, 4, 5];
-/** The settings that `verbatim network add` writes list this many orderers. */
-const listedOrderers = 16;
 const commandMsMax = 240_000;
 
 /** The start time tells a process from a later one with its pid. Undefined if it has exited. */
@@ -49,23 +47,6 @@ function startTimeOf(pid: string): string | undefined {
   }
 }
 
-/** Below the ports that the kernel gives to clients and proxies. */
-async function findBasePort(): Promise<number> {
-  for (;;) {
-    const base = randomInt(12_000, 30_000);
-    const ports = Array.from({ length: listedOrderers }, (_, index) => base + index);
-    const probes = [...ports, ...ports.map((port) => port + 100)].flatMap((port) =>
-      ['127.0.0.1', '127.0.0.2'].map(async (host) => {
-        const server = createServer().listen(port, host);
-        await once(server, 'listening');
-        await once(server.close(), 'close');
-      }),
-    );
-    if ((await Promise.allSettled(probes)).every(({ status }) => status === 'fulfilled'))
-      return base;
-  }
-}
-
 export class Network {
   readonly options: NetworkOptions;
   links!: Links;
@@ -76,6 +57,7 @@ export class Network {
   /** By line. They are read whenever an orderer ends, because its folder may be deleted afterwards. */
   readonly #warnings = new Map<string, Warning>();
   #basePort = 0;
+  readonly #owner = createOwner();
   readonly #closing = new AbortController();
 
   constructor(options: NetworkOptions) {
@@ -84,7 +66,7 @@ export class Network {
 
   async create(): Promise<void> {
     const { home, faultModel, isPruning } = this.options;
-    this.#basePort = await findBasePort();
+    this.#basePort = await reserveBasePort(this.#owner);
     await this.command(`network init --fault-model ${faultModel} --provider tcp --access clients`);
     const read = (file: string): string => readFileSync(join(home, file), 'utf8').trim();
     this.token = read('client/token');
@@ -256,5 +238,6 @@ export class Network {
     this.kill();
     await Promise.all([this.end(ids, 'SIGKILL'), this.end(ids, 'SIGKILL', 'counter')]);
     this.links?.close();
+    await this.#owner.close();
   }
 }

@@ -1,12 +1,11 @@
 /** Real orderers on loopback. Every request to orderer 1, also from the other orderers, goes to the liar. */
+
 import assert from 'node:assert/strict';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { cpSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { initNetwork, ordererKeyFile } from '../../cli/network/create-network.ts';
+import { ordererKeyFile } from '../../cli/network/create-network.ts';
 import {
   apiUrl,
   clientMsp,
@@ -22,6 +21,8 @@ import { Supervisor } from '../../cli/supervisor/supervisor.ts';
 import { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
+import { createNetwork } from '../networks/network.ts';
+import { createOwner } from '../networks/ports.ts';
 import type { CommandResult } from '../support/programs.ts';
 import { Commands } from './commands.ts';
 import { Liar } from './liar.ts';
@@ -50,10 +51,11 @@ export class LiarNetwork {
   /** The place of the liar in the list of URLs that clients get. */
   liarIndex = 0;
   readonly #network: Network;
-  readonly #closers: (() => unknown)[] = [];
+  readonly #owner: ReturnType<typeof createOwner>;
 
-  private constructor(folder: string, network: Network) {
-    [this.folder, this.home, this.#network] = [folder, network.home, network];
+  private constructor(owner: ReturnType<typeof createOwner>, network: Network) {
+    [this.folder, this.home] = [dirname(network.home), network.home];
+    [this.#owner, this.#network] = [owner, network];
     const genesis = readGenesisFile(this.home);
     const [url, innerUrl] = [this.urlOf(liarId), this.urlOf(innerId)];
     this.genesis = genesis;
@@ -63,22 +65,14 @@ export class LiarNetwork {
 
   /** The orderers are not started yet. */
   static async create(): Promise<LiarNetwork> {
-    const folder = mkdtempSync(join(tmpdir(), 'liar-'));
-    const basePort = await findFreeBasePort(innerId);
-    const options = {
-      channel: 'main',
-      orderers: 4,
-      writers: 'listed',
-      durability: 'sync',
-    } as const;
-    const network = new LiarNetwork(
-      folder,
-      await initNetwork(join(folder, 'home'), { ...options, basePort }),
-    );
+    const owner = createOwner();
+    const network = new LiarNetwork(owner, await createNetwork(owner));
     const listen = new URL(network.liar.options.innerUrl).host;
     await network.changeSettings(liarId, ({ api }) => ({ api: { ...api, listen } }));
     network.resetAdministrator();
     await network.liar.listen();
+    owner.teardown(() => network.liar.close());
+    owner.teardown(() => network.supervisor.stop());
     return network;
   }
 
@@ -166,14 +160,11 @@ export class LiarNetwork {
 
   /** `close` calls it first. */
   teardown(close: () => unknown): void {
-    this.#closers.unshift(close);
+    this.#owner.teardown(close);
   }
 
   async close(): Promise<void> {
     this.commands.close();
-    for (const close of this.#closers) await close();
-    await this.supervisor.stop();
-    await this.liar.close();
-    rmSync(this.folder, { recursive: true, force: true });
+    await this.#owner.close();
   }
 }

@@ -1,12 +1,12 @@
 /** The form of the tables of commands, and the folder in which the commands of one table run. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { portsOf } from '../../cli/fabric/orderers.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { commandLine, verbatim } from '../networks/command-line.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import type { CommandResult } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
@@ -41,10 +41,7 @@ export async function createSite(t: Test) {
   const outer = await makeTempFolder(t);
   const folder = join(outer, 'site');
   mkdirSync(folder);
-  const basePort = await findFreeBasePort(5, undefined, (basePort, id) => [
-    ...portsOf(basePort, id),
-    ...(id === 1 ? [basePort + 400] : []),
-  ]);
+  const basePort = await reserveBasePort(t);
   const home = join(folder, 'home');
   const environment = { VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(basePort) };
   const expand = (text: string): string =>

@@ -1,17 +1,18 @@
 /** Founds a consortium with the commands, on loopback. Each party has a home and a real orderer of its own. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
 import { addressesAt, provideCard, provideKey } from '../../cli/consortium/own-card.ts';
 import { pidFileIn } from '../../cli/machine/launch.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { stopProcess } from '../../cli/machine/processes.ts';
 import { listOrdererFolders } from '../../cli/machine/unit.ts';
 import { ownCardFile } from '../../cli/network/home.ts';
 import type { CommandResult } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { verbatim } from './command-line.ts';
+import { reserveBasePort } from './ports.ts';
 
 export type Server = {
   readonly name: string;
@@ -29,11 +30,10 @@ export type Server = {
   kill(): Promise<void>;
 };
 
-const serversMax = 8;
-
+/** Each server takes two ports, so there is room for eight. */
 export async function createServers(t: Test) {
   const folder = await makeTempFolder(t);
-  const basePort = await findFreeBasePort(2 * serversMax);
+  const basePort = await reserveBasePort(t);
   let [serverCount, proposalCount] = [0, 0];
 
   /** A home with a card, and no orderer yet. `key`: that of a member which has another server already. */

@@ -5,7 +5,6 @@ import t from 'tap';
 import { exitCodes, Failure } from '../../base/failure.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
-import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { apiUrl, clientMsp, keyFile, type Provider } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
@@ -14,6 +13,7 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { isCertified } from './client-load.ts';
+import { createNetwork } from './network.ts';
 
 /** Repeats the work after a timeout: an emulated machine may be too slow for the usual limits. */
 async function retryOnTimeout<T>(work: () => Promise<T>): Promise<T> {
@@ -30,15 +30,7 @@ export function networkSuite(provider: Provider, faultModel: FaultModelName): vo
   t.test(
     `${provider} network, ${faultModel}: transactions are certified while the primary is killed and restarted`,
     async (t) => {
-      const ownNetwork = await createBenchNetwork({
-        writers: 'listed',
-        durability: 'sync',
-        provider,
-        faultModel,
-        keep: false,
-      });
-      t.teardown(() => ownNetwork.close());
-      const { network } = ownNetwork;
+      const network = await createNetwork(t, { provider, faultModel });
       const { home, channel, orderers } = network;
       const launch = () => supervise(network).launch(network.orderers, { detached: false });
       const client = new Client({ orderers: orderers.map((id) => apiUrl(network, id)) });

@@ -11,12 +11,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pidFileIn } from '../../cli/machine/launch.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { signalProcess } from '../../cli/machine/processes.ts';
 import { findNetwork, genesisFile, type Network, openNetwork } from '../../cli/network/home.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { Random } from '../consensus/core-simulation/random.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { checkReported, type ReportedTransaction } from './reported-transactions.ts';
 import { type Site, scenarios } from './scenarios.ts';
 import { restoreSnapshots } from './snapshots.ts';
@@ -41,7 +41,7 @@ const disk = new VirtualDisk(folder, fileSystem as FileSystem);
 const reported: ReportedTransaction[] = [];
 const environment = {
   VERBATIM_HOME: join(disk.path, 'home'),
-  VERBATIM_BASE_PORT: String(await findFreeBasePort(Number(orderers) + 4)),
+  VERBATIM_BASE_PORT: String(await reserveBasePort()),
   ...scenario.environment,
 };
 
