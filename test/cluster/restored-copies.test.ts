@@ -4,11 +4,14 @@ import { execFileSync } from 'node:child_process';
 import { renameSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
+import { diskFolder } from '../../base/io/disk.ts';
+import { DualSlotFile } from '../../base/io/dual-slot-file.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { fetchHealth } from '../../cli/network/health.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
+import { fileNames } from '../../ledger/store/file-names.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { startNetwork } from '../networks/network.ts';
 import { copyLiveFolder } from '../support/live-copy.ts';
@@ -26,6 +29,21 @@ function copyFolder(id: number): void {
 function putBack(id: number): void {
   rmSync(ordererHome(network.home, id), { recursive: true });
   renameSync(copyOf(id), ordererHome(network.home, id));
+}
+
+/** Waits until the ledger files of this orderer have all blocks that any orderer has. */
+async function untilInLedger(id: number): Promise<void> {
+  const heights = network.orderers.map(async (each) => {
+    const { height } = await new Client({ orderers: [apiUrl(network, each)] }).chain();
+    return Number(height);
+  });
+  const height = Math.max(...(await Promise.all(heights)));
+  const folder = diskFolder(ordererHome(network.home, id));
+  for (; ; await sleep(20)) {
+    const tip = await DualSlotFile.open(folder, fileNames.tip);
+    await tip?.close();
+    if (tip !== undefined && tip.value.height >= height) return;
+  }
 }
 
 /** Submits transactions one after the other. Returns the IDs, each with its place. */
@@ -71,7 +89,7 @@ t.test('restore: copies of all orderers, taken one after the other', async (t) =
   for (const id of network.orderers) {
     before.push(...(await submit(3)));
     // Blocks reach the ledger 100 ms after their certificate, and only the last copy has them all.
-    if (id === network.orderers.at(-1)) await sleep(1000);
+    if (id === network.orderers.at(-1)) await untilInLedger(id);
     copyFolder(id);
   }
   await submit(10);
