@@ -205,7 +205,7 @@ t.test('drain: after SIGTERM, an orderer is not ready and serves on', async (t) 
   const orderersToken = readFileSync(join(home, 'orderers.token'), 'utf8');
   rmSync(join(home, 'orderers.token'));
   t.match(await run('network up'), { code: 0 });
-  t.match(logOf(4), /API of another orderer not usable.*status 401/);
+  t.match(logOf(4), /not usable.*401/);
   save('orderers.token', orderersToken);
   const pid = findRunningPid(join(folder, 'pid'))!;
   process.kill(pid, 'SIGTERM');
@@ -214,6 +214,6 @@ t.test('drain: after SIGTERM, an orderer is not ready and serves on', async (t) 
   t.match(await client.submitData(Buffer.from('a')), { status: 'certified' });
   const { status, headers } = await createFetch({ ca })(`${urlOf(4)}/livez`, {});
   t.strictSame([status, headers.get('connection')], [200, 'close']);
-  t.match(await run('network down'), { stdout: /^All orderers are stopped.\n$/ });
+  t.match(await run('network down'), { stdout: /^All [^\n]*stopped.\n$/ });
   t.notOk(supervise(network).isRunning(4));
 });

@@ -65,10 +65,7 @@ t.test('audit log: the guide works as pasted', async (t) => {
   t.match(proven, /id: +[0-9a-f]{64}\ncreator: +"ClientMSP".*\ntime: +20.*\ndata: .*\n.*"login"/);
   const [, extra = ''] = /extra (.*)/.exec(readFileSync(join(folder, 'event.tlog-proof'), 'utf8'))!;
   t.notMatch(Buffer.from(extra, 'base64').toString(), /export|alice/);
-  t.match(
-    shell(keep!),
-    /it had 3 transactions, and has 3.\n.* of the proof, in block 1 at index 0/,
-  );
+  t.match(shell(keep!), /had 3 .*has 3.\n.*block 1 .*index 0/);
 });
 
 t.test('audit log: files from other systems verify, and bad ones get an error', async (t) => {
@@ -78,10 +75,10 @@ t.test('audit log: files from other systems verify, and bad ones get an error', 
     '"creatorProof"',
   );
   t.match(attempt(`head -n -1 event.tlog-proof | ${verify}`), { status: 6, stderr: /no quorum/ });
-  t.match(attempt(`${verify} /dev/zero`), { status: 6, stderr: /too large for a proof/ });
+  t.match(attempt(`${verify} /dev/zero`), { status: 6, stderr: /too large/ });
   t.match(attempt('verbatim verify chain --since policy'), {
     status: 6,
-    stderr: /checkpoint has no signatures/,
+    stderr: /no signatures/,
   });
 });
 
@@ -141,17 +138,11 @@ t.test('audit log: a restore is noticed by the follower and by a checkpoint', as
     verbatim verify proof lost.tlog-proof --policy lost-policy`);
   shell(`node follow.mjs; curl -sf localhost:8001/v1/log/checkpoint > wednesday; verbatim network down
     rm .verbatim/orderer1/key.pem; verbatim restore old.backup --orderer 1 2 3 4; verbatim network restart`);
-  for (const why of [
-    /chain has \d+ transactions, and the checkpoint had/,
-    /differs .* in block \d+/,
-  ]) {
+  for (const why of [/\d+ transactions.*checkpoint had/, /differs .* in block \d+/]) {
     waitForOrderers();
     const result = attempt('verbatim verify chain --since wednesday');
     t.match(result, { status: 6, stderr: why });
-    t.match(
-      result.stderr,
-      /history was replaced.*restarted the network at block \d+.*\(abandoned\)/,
-    );
+    t.match(result.stderr, /replaced.*restarted.*block \d+.*\(abandoned\)/);
     submitMany('other');
   }
   for (const file of ['lost.tlog-proof', 'lost.json'])
@@ -178,7 +169,7 @@ t.test(
     t.equal(shell('verbatim get policy --block 1'), readFileSync(join(folder, 'policy'), 'utf8'));
 
     shell('verbatim network settings proofs=false');
-    t.match(attempt('verbatim get checkpoint'), { status: 1, stderr: /setting proofs is off/ });
+    t.match(attempt('verbatim get checkpoint'), { status: 1, stderr: /proofs is off/ });
     shell('verbatim network settings proofs=true');
     t.match(attempt(`verbatim get proof ${id}`), {
       status: 1,

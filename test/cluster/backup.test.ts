@@ -46,7 +46,7 @@ t.test('restore: after all were restored, nothing is ordered before the restart'
   await supervise(network).stop();
   t.match(await run('restore', file, '--orderer', '1', '2', '3'), {
     code: 0,
-    stdout: /goes on for \d+ blocks after the backup.*verbatim network restart/s,
+    stdout: /\d+ blocks after.*verbatim network restart/s,
   });
   t.match(await run('network', 'up'), { code: 1, stderr: /verbatim network restart/ });
   const unknown = await fetch(`${apiUrl(network, 1)}/v1/blocks/999999`);

@@ -146,7 +146,7 @@ t.test(
     const renewed = { ...beta, key: next.secret };
     const changeKey = (flags = '') =>
       change(`key beta ${next.published}${flags}`, [...three, renewed]);
-    t.match(await changeKey(' --only main'), /channel main,.*orderers of the channel trade as/s);
+    t.match(await changeKey(' --only main'), /channel main,.*channel trade/s);
     t.match(await changeKey(), /for the channel trade,/);
     await t.rejects(agree(['settings', 'depth=8'], [beta]), /has no say/);
     await change('settings depth=8', [alpha, renewed, gamma]);

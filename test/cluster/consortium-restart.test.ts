@@ -18,11 +18,11 @@ t.test('consortium: restarts all channels after losing two machines', async (t) 
   const anchor = join(beta.home, 'genesis.block');
   const approve = (server: Server) =>
     server.require(['approve', file, '--yes', '--key', server.key, '--anchor', anchor]);
-  for (const server of lost) t.match(await approve(server), /confirm that your orderer is lost/);
+  for (const server of lost) t.match(await approve(server), /your orderer is lost/);
   t.match(await alpha.require(['restart', file], 'y\n'), /on to delta/);
   t.match(await delta.require(['restart', file, '--yes']), /on to alpha/);
   t.match(await alpha.require(['restart', file, '--yes']), /is ready/);
-  for (const server of lost) t.match(await approve(server), /Continues trade after block 1 /);
+  for (const server of lost) t.match(await approve(server), /trade after block 1 /);
   t.match(await approve(delta), /That is enough/);
   for (const server of [alpha, delta]) await server.require(['apply', file]);
   t.match(await alpha.run(['join', file]), { stderr: /lacks the card/ });

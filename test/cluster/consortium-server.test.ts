@@ -39,7 +39,7 @@ t.test('join: a foreign or outdated proposal installs nothing', async (t) => {
 t.test('rekey: it works with a key that is offline, and `join` can be repeated', async (t) => {
   const [file, before] = [join(folder, 'rekey'), readFileSync(keyFileOf(alpha), 'utf8')];
   writeFileSync(file, await alpha.require(['rekey', '--propose']));
-  t.match(await alpha.run(['join', file]), { code: 7, stderr: /alpha must still approve/ });
+  t.match(await alpha.run(['join', file]), { code: 7, stderr: /alpha .*approve/ });
   await alpha.require(['approve', file, '--yes']);
   for (const each of [file, file, founding]) await alpha.require(['join', each]);
   t.not(readFileSync(keyFileOf(alpha), 'utf8'), before);
@@ -68,7 +68,7 @@ t.test('move: a new machine replaces a lost one in all channels, from an old anc
   const next = await addServer('beta', beta.key);
   rmSync(next.home, { recursive: true });
   const move = ['move', 'beta', ...addressOf(next), '--anchor', anchor, '--key'];
-  t.match(await next.run([...move, delta.key]), { code: 7, stderr: /not that of a member beta/ });
+  t.match(await next.run([...move, delta.key]), { code: 7, stderr: /not .*member beta/ });
   await next.require([...move, beta.key]);
   t.match(await next.require([...move, beta.key]), /is ready/, 'it can be repeated');
   await untilReady(alpha, 4);

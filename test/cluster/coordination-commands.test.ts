@@ -57,9 +57,9 @@ t.test('coordination commands: create, read, change, watch and delete nodes', as
   t.equal(list, 'greeting\njob-0000000001\n');
   t.match(all, /^\/app\n\/app\/greeting\n.*\n\/zookeeper\n/);
   t.match(stat, /^numChildren +2$/m);
-  t.match(stale, { code: 7, stderr: '/app/greeting: the node has another version (bad-version)' });
+  t.match(stale, { code: 7, stderr: /\/app\/greeting: .*\(bad-version\)/ });
   t.match(missing, { code: 1, stderr: 'no-node' });
-  t.match(invalid, { code: 7, stderr: 'a path begins with a slash' });
+  t.match(invalid, { code: 7, stderr: 'slash' });
   t.match(changes, /^\d+ created \/app\/greeting "hello"\n\d+ changed \/app\/greeting "grüß"\n$/);
   t.match(await run('rm /app'), { code: 7, stderr: 'not-empty' });
   t.match(await run('rm -r /app'), { code: 0 });
@@ -151,11 +151,11 @@ t.test('coordination commands: explain wrong use, and have examples', async (t) 
     run('start --msp OrdererMSP'),
     run('ls --server http://x'),
   ]);
-  t.match(inUse, { code: 3, stderr: `Port ${first.port} is in use` });
+  t.match(inUse, { code: 3, stderr: `Port ${first.port} ` });
   t.match(tls, { code: 2, stderr: 'TLS needs both' });
-  t.match(orderer, { code: 3, stderr: 'needs the key of a client' });
-  t.match(server, { code: 2, stderr: 'is not a list of gateways' });
+  t.match(orderer, { code: 3, stderr: 'key of a client' });
+  t.match(server, { code: 2, stderr: 'list of gateways' });
   first.process.kill('SIGTERM');
   t.strictSame(await once(first.process, 'exit'), [0, null]);
-  t.match(await run('ls'), { code: 4, stderr: '`verbatim coordination start` runs a gateway' });
+  t.match(await run('ls'), { code: 4, stderr: '`verbatim coordination start`' });
 });

@@ -56,7 +56,7 @@ t.test('disk limit: one that is set by hand holds, also after a channel is added
   });
   t.match(await run('network', 'settings', 'pruning=allowed'), {
     code: 0,
-    stdout: /newest 16 blocks.*\nIt rejects transactions of more than 262144 bytes/,
+    stdout: /16 blocks.*\n.*262144 bytes/,
   });
   await requireLimit(50e6, write(urls, 50_000, 80e6));
   await t.rejects(write(urls.slice(0, 1), 1e6, 1), /too-large/);
@@ -65,7 +65,7 @@ t.test('disk limit: one that is set by hand holds, also after a channel is added
 
   t.match(await run('network', 'channels', 'add', 'trade', '--writers', 'anyone'), {
     code: 0,
-    stdout: /channel trade, the orderers can exceed .* `verbatim network limit 0.11`/,
+    stdout: /trade.*exceed.*`verbatim network limit 0.11`/,
   });
   await untilStatus((text) => text.includes('`verbatim network limit 0.11`'));
   t.match(

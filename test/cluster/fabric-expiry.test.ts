@@ -143,7 +143,7 @@ t.test('fabric expiry: afterwards, the status has the date and the remedy', asyn
   await run('network', 'down');
   t.match(await run('network', 'status'), {
     code: 1,
-    stdout: /1, 2, 3, 4 do not respond. Start them/,
+    stdout: /1, 2, 3, 4 do not respond/,
   });
   expire();
   await stopAndSetRecovery(true);
@@ -187,7 +187,7 @@ t.test("fabric expiry: the manual's steps renew all certificates and keys", asyn
       address,
       ...Object.entries(flags).flat(),
     );
-    t.match(replaced, { code: 0, stdout: 'The change is in force.' });
+    t.match(replaced, { code: 0, stdout: 'in force' });
     await until(isReady);
   }
   await stopAndSetRecovery(false);

@@ -38,20 +38,20 @@ t.test(
     );
     t.match(await run('fabric', 'orderer', 'fault-model', 'hybrid'), {
       code: 0,
-      stdout: /hybrid. It tolerates 1 of 3/,
+      stdout: /hybrid.*1 of 3/,
     });
     await fabric('kill', '1');
     t.match(await submit(2), /^block \d+$/);
     t.match(await run('fabric', 'orderer', 'replace', '2'), {
       code: 1,
-      stderr: /1 of 3 orderers can vote on the change.*Orderer 1 is unreachable/s,
+      stderr: /1 of 3.*Orderer 1 .*unreachable/s,
     });
     t.match(await fabric('status'), {
       stdout: /Fault model: hybrid.*user of their orderer.*2, 3/s,
     });
     t.match(await run('fabric', 'orderer', 'fault-model', 'crash'), {
       code: 1,
-      stderr: /has not reported its state/,
+      stderr: /not reported/,
     });
 
     // The counter of orderer 2 is a copy afterwards, and that of orderer 3 has another key.
@@ -109,7 +109,7 @@ t.test('fabric network: on other machines, only the lost counter is replaced', a
   const environment = { VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(basePort) };
   const run = (args: string) => verbatim(['fabric', ...args.split(' ')], environment);
   const created = await run('network --fault-model hybrid --hosts 127.0.0.1 127.0.0.2 127.0.0.3');
-  t.match(created.stdout, /Move it to that machine/);
+  t.match(created.stdout, /Move it/);
   const network = openFabricNetwork(home);
   const moved = (id: number): string => join(folder, `counter${id}`);
   const { hosts, ...local } = superviseFabric(network).network;

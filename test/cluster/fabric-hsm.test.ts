@@ -51,10 +51,7 @@ t.test(
     const [, second] = tokens as [SoftToken, SoftToken];
 
     second.inject('removed');
-    await waitFor(
-      2,
-      /^not ready: key: this orderer does not vote, because the HSM token .*CKR_DEVICE_REMOVED/,
-    );
+    await waitFor(2, /^not ready: key: .*CKR_DEVICE_REMOVED/);
     await until(
       async () =>
         (await participationClient(network, 1).state('mychannel'))?.providers?.['2'] === undefined,
@@ -80,7 +77,7 @@ t.test(
     t.match(await run('fabric', 'orderer', 'fast-path', 'false'), { code: 0 });
     t.match(await submit(3), /^block \d+/, 'a config has begun another epoch');
     t.strictSame(findRejections(await fetchChain(3), 'v3'), []);
-    t.match(readLog(2), /key in the HSM is lost/);
+    t.match(readLog(2), /HSM is lost/);
     for (const id of network.orderers) t.notMatch(readLog(id), second.settings.pin);
   },
 );

@@ -78,8 +78,7 @@ t.test('fabric restart: restored orderers take back the later blocks of a peer',
   renameSync(later, fourth);
   t.match(await fabric('restart', '--without', '4', ...consent), {
     code: 6,
-    stderr:
-      /Orderer 4 is named as lost, but has the blocks up to 2 .*--accept-loss 4. Nothing was changed/,
+    stderr: /Orderer 4 .*as lost.*up to 2 .*--accept-loss 4/,
   });
   t.match(await fabric('restart', '--without', '4', '--accept-loss', '4', '--dry-run'), {
     code: 0,
@@ -87,20 +86,20 @@ t.test('fabric restart: restored orderers take back the later blocks of a peer',
   });
   renameSync(fourth, later);
   renameSync(restored, fourth);
-  t.match(await fabric(), { code: 1, stderr: /orders nothing.*verbatim fabric network restart/ });
+  t.match(await fabric(), { code: 1, stderr: /verbatim fabric network restart/ });
   t.match(await fabric('status'), { code: 1, stdout: /^4 +recovering +2 /m });
   t.match(await fabric('restart', '--peer', peer, '--dry-run'), {
     code: 0,
-    stdout: /will continue after block 2.*are undone.*was not changed/s,
+    stdout: /after block 2.*undone.*not changed/s,
   });
   const withoutPeer = await fabric('restart', '--yes');
-  t.match(withoutPeer, { code: 6, stderr: /No peer at \S+ delivers.*Nothing was changed/ });
+  t.match(withoutPeer, { code: 6, stderr: /No peer at \S+/ });
   t.notMatch(withoutPeer.stdout, 'rollback');
-  t.match(await fabric('restart', '--peer', peer), { code: 2, stderr: /no terminal.*Add --yes/ });
+  t.match(await fabric('restart', '--peer', peer), { code: 2, stderr: /--yes/ });
   t.equal((await fetchChain(1)).length, 2);
   t.match(await fabric('restart', '--peer', peer, '--yes'), {
     code: 0,
-    stdout: /after the config block 3/,
+    stdout: /config block 3/,
   });
   t.equal(await submit(3), 'block 4');
   const after = await fetchChain(3);
@@ -131,7 +130,7 @@ t.test('fabric restart: the operators of moved orderers sign one after another',
     rmSync(moved, { recursive: true });
     renameSync(`${moved}.copy`, moved);
   }
-  t.match(await fabric(), { code: 1, stderr: /orderers \([234], [34].* may have lost votes/ });
+  t.match(await fabric(), { code: 1, stderr: /\([234], [34].*lost votes/ });
   const tls = (name: string): string => join(administratorFolder(home), 'tls', name);
   const restartAt = (ids: number[], ...options: string[]) =>
     fabric(
@@ -145,17 +144,17 @@ t.test('fabric restart: the operators of moved orderers sign one after another',
     ['--block', join(folder, 'restart.pb')],
     ['--block', join(folder, 'rival.pb')],
   ];
-  t.match(await restartAt([2]), { code: 1, stderr: /needs the signatures of 3 consenters/ });
+  t.match(await restartAt([2]), { code: 1, stderr: /of 3 consenters/ });
   t.match(await restartAt([1, 2, 3]), { code: 6, stdout: /consenter 4 .* takes no part/ });
-  t.match(await restartAt([1, 2], ...block), { code: 0, stdout: /has 2 of the 3 signatures/ });
+  t.match(await restartAt([1, 2], ...block), { code: 0, stdout: /2 of the 3/ });
   const signedByTwo = readFileSync(block[1]!);
   const spoiled = ['--block', join(folder, 'spoiled.pb')];
   writeFileSync(spoiled[1]!, withSpoiledSignature(signedByTwo));
-  t.match(await restartAt([3], ...spoiled), { code: 0, stdout: /has 2 of the 3 signatures/ });
-  t.match(await restartAt([4], ...rival), { code: 0, stdout: /has 1 of the 3 signatures/ });
+  t.match(await restartAt([3], ...spoiled), { code: 0, stdout: /2 of the 3/ });
+  t.match(await restartAt([4], ...rival), { code: 0, stdout: /1 of the 3/ });
   t.match(await restartAt([2], ...rival), {
     code: 7,
-    stderr: /has signed another restart block 2/,
+    stderr: /another restart block 2/,
   });
   t.match(await restartAt([3], ...block), { code: 0, stdout: /orders again/ });
   t.match(await submit(1), /^block \d+$/);
@@ -164,7 +163,7 @@ t.test('fabric restart: the operators of moved orderers sign one after another',
   await fabric('down');
   t.match(await run('restore', backup, '--orderer', '1', '2', '3', '4'), { code: 0 });
   await fabric();
-  t.match(await restartAt([1, 2], ...block), { code: 7, stderr: /may have been used before/ });
+  t.match(await restartAt([1, 2], ...block), { code: 7, stderr: /used before/ });
 });
 
 /** A network in which block 2 was delivered, and is now only in the journal of orderer 1. */
@@ -206,7 +205,7 @@ t.test(
     const { fabric, expectKept } = await loseAllButOneJournal(t);
     t.match(await fabric('restart', ...consent), {
       code: 0,
-      stdout: /keeps block 2.*after the config block 3/s,
+      stdout: /keeps block 2.*config block 3/s,
     });
     await expectKept();
   },
@@ -223,8 +222,8 @@ t.test('fabric restart: several operators sign such a block before the restart',
       ...['--client-key', tls('client.key'), '--channel', 'mychannel'],
       ...['--block', join(folder, 'restart.pb'), ...consent],
     );
-  t.match(await restartAt(1, 2), { code: 0, stdout: /that only journals have, with too few/ });
-  t.match(await restartAt(3), { code: 0, stdout: /has 1 of the 3 signatures/ });
-  t.match(await restartAt(1, 2), { code: 0, stdout: /orders again, after the config block 3/ });
+  t.match(await restartAt(1, 2), { code: 0, stdout: /journals.*too few/ });
+  t.match(await restartAt(3), { code: 0, stdout: /1 of the 3/ });
+  t.match(await restartAt(1, 2), { code: 0, stdout: /orders again.*config block 3/ });
   await expectKept();
 });

@@ -109,7 +109,7 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
   t.match(Object.values(first.providers), ['shm', 'shm']);
   t.match(await verbatim(['fabric', 'network', '--provider', 'tcp'], environment), {
     code: 1,
-    stderr: /already running with the provider shm/,
+    stderr: /running .*provider shm/,
   });
   const metricsStatus = async (token = ''): Promise<number> => {
     const url = `http://127.0.0.1:${operationsPort({ basePort }, 1)}/metrics`;

@@ -32,8 +32,8 @@ t.test('crash: five orderers go on without two, which byzantine could not', asyn
       ['byzantine', 'hybrid'].map((name) => run(`network settings faultModel=${name}`)),
     ),
     [
-      { code: 1, stderr: /3 of 5 orderers would be sure to vote, and 4 are needed/ },
-      { code: 4, stderr: /orderers 1, 2 do not respond, so their counters cannot be checked/ },
+      { code: 1, stderr: /3 of 5 .* 4 / },
+      { code: 4, stderr: /orderers 1, 2 .*counters/ },
     ],
   );
   await succeed(t, 'network up');

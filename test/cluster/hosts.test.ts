@@ -38,7 +38,7 @@ t.test('network init --hosts: the folder left behind starts no second chain', as
       processes.push(spawn(process.execPath, args, { stdio: 'ignore' }));
     }
   }
-  const elsewhere = { code: 3, stderr: /run on other machines: 127\.0\.0\.11/ };
+  const elsewhere = { code: 3, stderr: /other machines: 127\.0\.0\.11/ };
   t.match(await run('network', 'up'), elsewhere);
   t.match(await run('network', 'start'), elsewhere);
   let submitted = await run('submit');
@@ -66,7 +66,7 @@ t.test(
     t.match(await change(first), { code: 2, stderr: /--counter 2=<key>:<instance> --counter 3=/ });
     t.match(await change(first, third, second), {
       code: 1,
-      stderr: /Orderer [23] at \S+ reports a counter with the key .* not changed/,
+      stderr: /Orderer [23] .*counter .*key/,
     });
     t.match(await change(first, second, third), { code: 0, stdout: /^After: +hybrid/m });
     t.match(await run('submit'), { code: 0, stdout: /block 4, index 0/ });

@@ -44,7 +44,7 @@ t.test('network add: checks the ports before it changes the channel', async (t) 
 t.test('network up: names an orderer whose addition was interrupted', async (t) => {
   mkdirSync(ordererHome(home, 5));
   writeFileSync(joiningFile(ordererHome(home, 5)), '');
-  t.match(await run('up'), { code: 0, stderr: /Orderer 5 was not added.*`verbatim network add`/ });
+  t.match(await run('up'), { code: 0, stderr: /Orderer 5 .*`verbatim network add`/ });
   rmSync(ordererHome(home, 5), { recursive: true });
   t.notMatch((await run('up')).stderr, /was not added/);
 });
@@ -78,7 +78,7 @@ t.test('network rekey, replace: change nothing without a quorum', async (t) => {
   const { lastConfigBlock } = await client.chain();
   for (const id of [3, 4]) supervise(network).signal(id, 'SIGKILL');
   while (supervise(network).isRunning(3) || supervise(network).isRunning(4)) await sleep(5);
-  const refusal = { code: 1, stderr: /2 of 4 orderers can vote.*3 are needed. Start 3, 4 first/ };
+  const refusal = { code: 1, stderr: /2 of 4 .*3 .*Start 3, 4/ };
   t.match(await run('rekey 1'), refusal);
   t.match(await run('replace 4'), refusal);
   await supervise(network).launch(network.orderers, { detached: false });

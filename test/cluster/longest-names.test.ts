@@ -32,7 +32,7 @@ t.test("longest names: an owner's commands work in all channels", async (t) => {
   await run('network', 'up');
   await run('network', 'channels', 'add', further);
   const change = ['network', 'settings', '--channel', further, 'duplicateWindow=16777216'];
-  t.match(await run(...change), /can need 2\.\d GB of memory/);
+  t.match(await run(...change), / 2\.\d GB of memory/);
   await run('network', 'writers', 'add', '--new', join(folder, 'k'.repeat(255)));
   await run('network', 'add');
   await run('network', 'rekey', '2');

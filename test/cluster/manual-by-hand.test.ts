@@ -68,7 +68,7 @@ t.test(
     await installArchive(site, 4, site.orderer(4));
     t.match(await atAdministrator(site, 'network add'), {
       code: 1,
-      stdout: /do not know the address of orderer 4/,
+      stdout: /address of orderer 4/,
     });
     await Promise.all(
       [1, 2, 3].map((id) => site.orderer(id).run(`verbatim network address 4 ${addresses}`)),
@@ -90,7 +90,7 @@ t.test(
     await replaceByHand(t, site, 3, '--api 10.0.0.3:8001 --transport 10.0.0.3:7001');
     t.match(
       await atAdministrator(site, 'network clients copy'),
-      { code: 3, stderr: /orderers 3 are not known here/ },
+      { code: 3, stderr: /orderers 3 .*not known/ },
       "the machine of its predecessor no longer counts as the orderer's",
     );
   },

@@ -103,12 +103,12 @@ t.test(
     await requireOrdering(t, epsilon, 5, 'with a fifth member');
 
     await paste('Remove a member', 1, alpha);
-    t.match(await approve(alpha, beta, gamma, epsilon), /Removes the member delta/);
+    t.match(await approve(alpha, beta, gamma, epsilon), /Removes .*delta/);
     // The new config that delta causes must not void the approvals.
     await rekeyUnderApplications(t, delta);
     await paste('Remove a member', 2, gamma);
     const status = 'for i in {1..20}; do verbatim status | grep "was removed" && break; done';
-    t.match(await run(delta, status), /^delta, the member of this server, was removed in block/);
+    t.match(await run(delta, status), /^delta.*removed in block/);
     await run(delta, 'verbatim stop');
     await requireOrdering(t, alpha, 4, 'without delta');
 

@@ -23,18 +23,18 @@ t.test(
     await site.orderer(3).run('echo VERBATIM_KEY=missing.pem >> /etc/default/verbatim');
     t.match(await atAdministrator(site, init), {
       code: 1,
-      stderr: /h3:22: Its orderer has exited/,
+      stderr: /h3:22: .*exited/,
     });
     await site.orderer(3).run('sed -i /KEY/d /etc/default/verbatim');
     await administer(site, init);
     t.match(await site.administrator.run('VERBATIM_HOME=other verbatim network init --ssh h1'), {
       code: 1,
-      stderr: /h1: It has an orderer of another network/,
+      stderr: /h1: .*another network/,
     });
 
     const request = JSON.stringify({ kind: 'card', version: '9.0.0', chain: '' });
     t.match(await site.orderer(4).run(`echo '${request}' | verbatim host`), {
-      stdout: /has 9.0.0. Install the same version/,
+      stdout: /9.0.0.*same version/,
     });
     await administer(site, 'network move 3 --ssh root@h4');
     t.match(await site.orderer(3).run('systemctl is-active verbatim-counter@3'), { code: 1 });

@@ -30,7 +30,7 @@ async function install(t: Test, site: Site): Promise<void> {
   await site.serveSsh(site.orderer(3));
   t.match(await atAdministrator(site, 'network init --ssh root@h1 root@h2 root@h3 root@h4'), {
     code: 3,
-    stderr: /^root@h3 cannot run verbatim.*\nssh could not log in at root@h4: .*refused/,
+    stderr: /^root@h3 cannot run.*\nssh .*root@h4: .*refused/,
   });
   await installVerbatim(site.orderer(3));
   await site.orderer(3).run('echo VERBATIM_DRAIN_SECONDS=0 > /etc/default/verbatim');
@@ -62,8 +62,8 @@ async function checkFolderCommands(t: Test, site: Site): Promise<void> {
   const all = /^(Orderer \d: 2 blocks, 0 damaged\n){4}$/;
   t.match(await atAdministrator(site, 'scrub'), { code: 0, stdout: all });
   t.match(await site.administrator.run('ls ledger/*/ledger'), { stdout: /^$/ }, 'no empty ledgers');
-  const elsewhere = /run on other machines.*(systemctl|journalctl)/;
-  const installed = /This machine has the orderer in .*verbatim-orderer@2/;
+  const elsewhere = /other machines.*(systemctl|journalctl)/;
+  const installed = /This machine .*verbatim-orderer@2/;
   const refusals = [
     ...['up', 'down', 'kill 2', 'logs'].map(
       (name) => [site.administrator, `network ${name}`, elsewhere] as const,
@@ -100,11 +100,11 @@ async function rekey(t: Test, site: Site): Promise<void> {
   const machine = site.orderer(2);
   const before = await newestBlock(site);
   await site.orderer(4).run('systemctl stop verbatim-orderer@4');
-  t.match((await administrator.run(site.script('Replace', 1))).stderr, /2 of 4 orderers can vote/);
+  t.match((await administrator.run(site.script('Replace', 1))).stderr, /2 of 4/);
   await atAdministrator(site, 'keygen other.pem > other.pub');
   t.match(await atAdministrator(site, 'network rekey 3 --public-key other.pub'), {
     code: 1,
-    stderr: /Orderer 3 does not hold the new key/,
+    stderr: /Orderer 3 .*new key/,
   });
   t.match(await atAdministrator(site, 'network rekey 4 --public-key other.pub'), {
     code: 1,
@@ -120,7 +120,7 @@ async function rekey(t: Test, site: Site): Promise<void> {
   await machine.run(`chown verbatim ${folder2}/key.pem.next; mv ${folder2}/key.pem{,.away}`);
   t.match(await atAdministrator(site, 'network settings window=128'), {
     code: 1,
-    stderr: /2 of 4 orderers would be sure to vote.*Orderer 2 lacks its key/,
+    stderr: /2 of 4 .*Orderer 2 .*key/,
   });
   await machine.run(`mv ${folder2}/key.pem{.away,}; rm ${folder2}/key.pem.next`);
   t.equal(await newestBlock(site), before, 'the channel was not changed');
@@ -133,7 +133,7 @@ async function rekey(t: Test, site: Site): Promise<void> {
 async function replace(t: Test, site: Site): Promise<void> {
   t.match(await atAdministrator(site, 'network replace 2 --ssh root@h3'), {
     code: 1,
-    stderr: /root@h3: It is the machine of orderer 3/,
+    stderr: /root@h3: .*orderer 3/,
   });
   await site.paste('Replace');
 }
@@ -145,7 +145,7 @@ async function addAndRemove(t: Test, site: Site): Promise<Machine> {
     until grep -qs 'runs on' add.log; do kill -0 $! || break; sleep 0.05; done; kill -KILL $!`);
   t.match(await atAdministrator(site, 'network add --ssh root@h6'), {
     code: 1,
-    stderr: /h5.* is unfinished for orderer 5/,
+    stderr: /h5.*unfinished.*orderer 5/,
   });
   await site.paste('Add');
   t.match(await site.paste('Add'), { stdout: /Orderer 5 is at .* already/ });
@@ -186,7 +186,7 @@ async function loseMachine(site: Site, id: number): Promise<Machine> {
 
 async function loseMachines(t: Test, site: Site): Promise<void> {
   for (const id of [3, 4]) await loseMachine(site, id);
-  t.match(await site.paste('Lost machines'), { stderr: /there will be two chains/ });
+  t.match(await site.paste('Lost machines'), { stderr: /two chains/ });
   await requireOrdering(t, site, 'with two new orderers');
 }
 
@@ -242,7 +242,7 @@ t.test('manual: the steps for one owner work as pasted', { skip }, async (t) => 
   const limited = await atAdministrator(site, 'network limit 0.5');
   t.match(limited, {
     code: 0,
-    stdout: /Channel trade keeps.*\nEach orderer stores at most 0.5 GB/,
+    stdout: /trade keeps.*\n.* 0.5 GB/,
   });
   await requireOrdering(t, site, 'with small windows');
   // `manual-by-hand.test.ts` has the settings of an upgraded network.

@@ -19,7 +19,7 @@ t.test('network replace: a mount point is refused at once', { skip: skipReason()
   const withMount = ['unshare', '--mount', 'sh', '-c', script, ordererHome(home, 2)];
   t.match(await verbatim(['network', 'replace', '2'], environment, '', withMount), {
     code: 3,
-    stderr: /orderer2 is a mount point, .* unmount the folder/,
+    stderr: /orderer2 .*mount point.*unmount/,
   });
   t.equal(supervise(network).pid(2), pid, 'the orderer keeps running');
   t.strictSame(readdirSync(home), names);

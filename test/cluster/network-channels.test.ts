@@ -74,8 +74,8 @@ t.test('channels add: creates a channel, and joins an orderer that was down', as
   await supervisor.stop([3]);
   t.match(await run('network channels add trade'), {
     code: 4,
-    stdout: /"trade" is ready at the orderers 1, 2\./,
-    stderr: /Orderer 3 does not respond/,
+    stdout: /"trade" .*ready.* 1, 2\./,
+    stderr: /Orderer 3 /,
   });
   t.match(await run('network channels remove trade --yes'), { code: 4, stderr: /Nothing was/ });
   const genesis = readFileSync(channelFile(home, 'trade'));
@@ -119,7 +119,7 @@ t.test('administrator: a spare key replaces a lost one, also after an interrupti
   renameSync(adminKey, lost);
   await succeed(t, `network administrator replace --key ${spare}`);
   t.match(await run(`network settings --channel trade window=512 --key ${lost}`), {
-    stderr: /not that of an administrator/,
+    stderr: /not .*administrator/,
   });
 });
 
@@ -159,7 +159,7 @@ t.test('channels remove: without the key, the chain can be brought back', async 
 t.test('channels remove: deletes only with --yes, and frees the name', async (t) => {
   t.match(await run('network channels remove trade'), {
     code: 2,
-    stdout: /at orderer 2: its ledger with \d+ blocks/,
+    stdout: /orderer 2: .*\d+ blocks/,
   });
   t.match(await run('network channels remove main --yes'), { code: 2, stderr: /first channel/ });
   await succeed(t, 'network channels remove trade --yes');

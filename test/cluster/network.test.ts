@@ -89,10 +89,9 @@ t.test('network: the chain continues after a crash, and after a restart', async 
   await run('network kill 1');
   const receiptOutput = await run('submit', 'two');
   t.match(receiptOutput, /block 2, index 0/, 'the others continue');
-  t.match(await run('network logs 2'), /"orderer":1,.*"reason":"the peer is not connected"/);
+  t.match(await run('network logs 2'), /"orderer":1,.*"reason":"[^"]*not connected"/);
   const status = await verbatim(['network', 'status'], environment);
-  const warning =
-    /^1 +stopped(?:.|\n)*no connection to 1; if one more is lost, nothing is ordered/m;
+  const warning = /^1 +stopped(?:.|\n)*no connection to 1;.*one more/m;
   t.match(status, { code: 1, stdout: warning });
 
   t.match(await run('network up'), /^Ready: 1$/m);

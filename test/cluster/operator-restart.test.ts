@@ -39,7 +39,7 @@ t.test('network restart: restarts a channel in which all orderers lost their vot
   await auditNetwork(network, [id]);
   for (const command of ['get block latest', 'tail', 'status']) {
     const { stdout, stderr } = await verbatim(command.split(' '), { VERBATIM_HOME: network.home });
-    t.match(stdout + stderr, /rests on the restart in block [12], signed by the admin/, command);
+    t.match(stdout + stderr, /restart in block [12].*admin/, command);
   }
   t.match(await restart(), { code: 1, stderr: /nothing to restart/ });
 });

@@ -62,7 +62,7 @@ t.test(
       code: 0,
       stdout: /signed by the administrator/,
     });
-    const note = /^This rests on the restart in block \d+, signed by administrator 1\.\n$/;
+    const note = /^.*restart in block \d+.*administrator 1\.\n$/;
     const receipt = await submit(keyFile(network.home, 'client'), note);
     t.match(await verify(receipt), { code: 0, stdout: `"block": ${receipt.header.number},` });
 

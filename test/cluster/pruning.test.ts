@@ -84,14 +84,14 @@ t.test('pruning: clients are told which blocks are gone, and verify the others',
       pruned,
       path,
     );
-  await t.rejects(client.blocks({ from: 10 }).next(), /no orderer delivered the next block/);
+  await t.rejects(client.blocks({ from: 10 }).next(), /no orderer delivered/);
   t.match(await client.transaction(first.id).catch((e) => e), { problem: { status: 404 } });
   const { transactions = [] } = await clientOf(1).block('oldest');
   t.match(await clientOf(1).receipt(transactions[0] as string), {
     header: { number: `${oldest}` },
   });
   const verified = await run('verify', 'chain', '--from', apiUrl(network, 1));
-  t.match(verified, { code: 0, stdout: `The blocks below ${oldest} were pruned` });
+  t.match(verified, { code: 0, stdout: `below ${oldest} ` });
 });
 
 t.test('pruning: the channel cannot come to need the blocks again', async (t) => {

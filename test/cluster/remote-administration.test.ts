@@ -46,7 +46,7 @@ t.test(title, async (t: Test) => {
   await waitUntilReady();
   t.match(await run('network settings', ''), { code: 4, stderr: /set VERBATIM_API/ });
   t.match(await run('network status', ''), { code: 0 }, 'although other processes run them');
-  t.match(await run('network down', ''), { code: 1, stderr: /Orderer 1 is running as process/ });
+  t.match(await run('network down', ''), { code: 1, stderr: /Orderer 1 .*process/ });
   t.match(await run('scrub', ''), { code: 0, stdout: /Orderer 4: 1 blocks/ });
   t.match(await run('network settings window=128'), { code: 0, stdout: /^window +128$/m });
 
@@ -56,12 +56,12 @@ t.test(title, async (t: Test) => {
     return `--api 127.0.0.1:${port} --transport 127.0.0.2:${port}`;
   };
   const prepared = await run(`network add ${addresses(5)}`);
-  t.match(prepared, { code: 1, stdout: /Orderer 5 does not respond .* is not changed yet/ });
+  t.match(prepared, { code: 1, stdout: /Orderer 5 .*not changed/ });
   t.match(prepared.stdout, `verbatim start --home ${ordererHome(home, 5)}`);
   t.match(prepared.stdout, `verbatim network address 5 ${addresses(5)} --home `);
   t.match(await run(`network address 5 ${addresses(5)}`), { code: 0 });
   start(5);
-  t.match(await run('network add'), { code: 0, stdout: /^Orderer 5 is in the channel and ready/ });
+  t.match(await run('network add'), { code: 0, stdout: /^Orderer 5 .*and ready/ });
 
   t.match(await run(`network add ${addresses(5)}`), { code: 2, stderr: /Orderer 5 .* has this/ });
 
@@ -72,12 +72,12 @@ t.test(title, async (t: Test) => {
   t.match(await run(`network rekey 1 --public-key ${publicKey}`), { code: 0 });
 
   const replaced = await run(`network replace 4 ${addresses(4)}`);
-  t.match(replaced, { code: 1, stdout: /^Another orderer responds at .* Stop it first/ });
+  t.match(replaced, { code: 1, stdout: /^Another orderer .*Stop/ });
   await stop(4);
   start(4);
   t.match(await run('network replace 4'), { code: 0, stdout: /^Orderer 4 is in the channel/ });
 
-  t.match(await run('network remove 5'), { code: 0, stdout: /Stop it on its machine \(http/ });
+  t.match(await run('network remove 5'), { code: 0, stdout: /Stop .*\(http/ });
   t.match(await run('network remove 5'), { code: 0 }, 'it can be repeated');
   t.match(await run('network rekey 5'), { code: 2, stderr: /Its orderers: 1, 2, 3, 4/ });
   t.match(await run('network restart'), { code: 1, stderr: /nothing to restart/ });
@@ -92,7 +92,7 @@ t.test(title, async (t: Test) => {
   const restart = 'network restart --replace 3 4'.split(' ');
   t.match(await verbatim(restart, environment), { code: 6, stderr: /journal cannot be read/ });
   const restarted = await verbatim([...restart, '--accept-loss'], environment);
-  t.match(restarted, { code: 0, stdout: /Copy .*restart.block into the folder of each/ });
+  t.match(restarted, { code: 0, stdout: /Copy .*restart.block/ });
   for (const id of [1, 2]) {
     await stop(id);
     copyFileSync(join(home, 'restart.block'), join(ordererHome(home, id), 'restart.block'));

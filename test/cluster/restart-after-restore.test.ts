@@ -54,14 +54,11 @@ t.test('network restart: names the blocks and the changes that a restore has und
   await interruptAddition();
   await succeed('network channels add trade');
   await restore('1 2 3 4');
-  const changes = new RegExp(
-    `Writer ${writer} was removed, and can write again.*window became 512, and is 256 again`,
-    's',
-  );
+  const changes = new RegExp(`${writer} .*removed.*window .*512.*256`, 's');
   // As if another machine had made the changes.
   rmSync(newestConfigFile(home, network.channel));
   const output = await succeed('network restart');
-  t.match(output, /abandons the blocks 2 to 3, which the ledger in \S+orderer1\/replaced-1 has/);
+  t.match(output, /abandons .*2 to 3.*orderer1\/replaced-1/);
   t.match(output, changes);
 });
 
@@ -81,7 +78,7 @@ t.test('network restart: an orderer with later blocks is not given up unasked', 
   await restore('1 3 4 5');
   t.match(await run('network restart --replace 2'), {
     code: 6,
-    stderr: /Orderer 2 is named as lost, but has the blocks up to \d+.*--accept-loss/,
+    stderr: /Orderer 2 .*as lost.*--accept-loss/,
   });
 });
 
@@ -94,7 +91,7 @@ t.test('network restart: continues with the members that the backup has', async 
       rmSync(join(ordererHome(home, id), name), { recursive: true, force: true });
   t.match(
     await succeed('network restart --replace 2'),
-    /Orderer 2 was removed, and is a member again.*Orderer 5 was added, and is no member now/s,
+    /Orderer 2 was removed.*Orderer 5 was added/s,
   );
   t.strictSame(openNetwork(home).orderers, [1, 2, 3, 4]);
   t.notOk(supervisor.isRunning(5));

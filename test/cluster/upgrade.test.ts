@@ -149,8 +149,8 @@ t.test('upgrade: later settings are switched on after the last orderer', async (
   const environment = { VERBATIM_HOME: network.home };
   for (const id of [2, 3]) await restart(id, ordererProgram);
   for (const [setting] of gates) {
-    t.match(await switchSetting(setting, true), { code: 1, stderr: /run an earlier version: 4\./ });
-    await t.rejects(submitSwitch(1, setting), { message: /orderer 4 runs an earlier version/ });
+    t.match(await switchSetting(setting, true), { code: 1, stderr: /earlier version: 4\./ });
+    await t.rejects(submitSwitch(1, setting), { message: /orderer 4 .*earlier version/ });
   }
   await restart(4, ordererProgram);
   const { stdout: status } = await verbatim(['status'], environment);

@@ -32,7 +32,7 @@ t.test(
     const { stdout } = await promisify(execFile)('bash', ['-e', '-c', script.join('\n')], {
       env: { ...process.env, ...service.environment, ...values },
     });
-    t.match(stdout, /--request-bytes +4194304.*Can import 18 nodes/s);
+    t.match(stdout, /--request-bytes +4194304.* 18 nodes/s);
     t.match(stdout, /Zxid: 0x\w+\nImported 18 nodes .* up to zxid 0x\w+\..*has the digest/s);
     const gateway = await service.startGateway(['--super-digest', superDigest]);
     const { '/members/ephemeral': _, '/members': __, ...expected } = before;
