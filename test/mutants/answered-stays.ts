@@ -69,6 +69,7 @@ export const answeredStays: readonly Mutant[] = [
     was: 'await chain.append(batch);',
     becomes:
       'if (height > tip.value.height) await tip.write({ height, hash }); await chain.append(batch);',
+    tests: ['ledger/store/chain-store'],
   },
   // The restart after a lost quorum
   {

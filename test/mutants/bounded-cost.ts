@@ -126,6 +126,7 @@ export const boundedCost: readonly Mutant[] = [
     file: 'orderer/consensus/pbft/view-change',
     was: 'if (state.newViews.some(',
     becomes: 'if (true || state.newViews.some(',
+    tests: ['consensus/bounded-state'],
   },
   {
     id: 'M274',
@@ -133,6 +134,7 @@ export const boundedCost: readonly Mutant[] = [
     file: 'orderer/consensus/two-phase/reports',
     was: 'checks >= signatureChecksMax',
     becomes: 'false',
+    tests: ['consensus/two-phase/authentication'],
   },
   {
     id: 'M276',

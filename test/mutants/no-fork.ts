@@ -136,6 +136,7 @@ export const noFork: readonly Mutant[] = [
     file: 'orderer/consensus/two-phase/reports',
     was: 'reports.every(config.isAuthentic)',
     becomes: 'config.isAuthentic(reports[0])',
+    tests: ['consensus/two-phase/authentication'],
   },
   {
     id: 'M185',
@@ -258,6 +259,7 @@ export const noFork: readonly Mutant[] = [
     file: 'orderer/catch-up/state-transfer',
     was: 'if (this.#port.stateDigest(state) !== transfer.certificate.state)',
     becomes: 'if (false)',
+    tests: ['catch-up/state-transfer'],
   },
   {
     id: 'M41',

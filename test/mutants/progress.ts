@@ -119,6 +119,7 @@ export const progress: readonly Mutant[] = [
     file: 'orderer/consensus/shared/checkpoint',
     was: 'Math.max(0, timers.doublings - 1)',
     becomes: 'timers.doublings',
+    tests: ['consensus/suspicion'],
   },
   {
     id: 'M55',
@@ -140,6 +141,7 @@ export const progress: readonly Mutant[] = [
     file: 'orderer/consensus/shared/primary-watch',
     was: 'isRequestedByQuorum(state)',
     becomes: 'true',
+    tests: ['consensus/suspicion'],
   },
   {
     id: 'M233',
