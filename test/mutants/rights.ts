@@ -57,6 +57,7 @@ export const rights: readonly Mutant[] = [
     file: 'orderer/transport/pending-connections',
     was: 'handshake.verifyProof(bytes) && ',
     becomes: 'handshake.verifyProof(bytes), ',
+    tests: ['transport/transport-tcp-pending-connections'],
   },
   // Config updates, and Fabric
   {
