@@ -18,6 +18,7 @@ const cases = {
   ],
   skips: ["t.test('inner', { skip: 'no reason' }, () => {});", [0, 0, 1]],
   assertsNothing: ['', [0, 1, 0]],
+  hasTeardown: ['t.pass(); t.parent.teardown(() => t.parent.pass());', [2, 0, 0]],
   failsAtExit: ["t.pass(); process.on('exit', () => process.reallyExit(3));", [1, 1, 0]],
 } as const;
 
@@ -43,7 +44,7 @@ t.test('runner: gives each file of a shared process its own result', async (t) =
     );
   };
   await run('fails', 'throws', 'passes', 'isKilled', 'skips', 'assertsNothing');
-  await run('passes', 'failsAtExit');
+  await run('hasTeardown', 'passes', 'failsAtExit');
 });
 
 t.test('runner: each test file has a project, and each listed file exists', async (t) => {

@@ -2,8 +2,8 @@
  * `test-process.js FILE...` runs test files one after another in this process, and marks the end of each in the output.
  * Loading tap and the product takes longer than most files' tests, and is thus done once for all of them.
  */
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import t from 'tap';
 import { endMarkOf } from './tap-output.ts';
 
 /** Of this process, and of those for whose end it has waited. Linux counts them in hundredths of a second. */
@@ -12,12 +12,21 @@ function readCpuSeconds(): number {
   return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
 }
 
+const files = process.argv.slice(2);
+// When it is loaded, tap names the folders of `t.testdir` after the arguments, and all of them would be too long a name.
+process.argv.length = 3;
+const { default: t } = await import('tap');
+// tap would run the teardowns of its root only after all files, and would end the root between two of them.
+const teardowns: (() => unknown)[] = [];
+t.teardown = (teardown) => void teardowns.push(teardown);
+
 let before = { seconds: 0, cpuSeconds: 0 };
-for (const file of process.argv.splice(2)) {
+for (const file of files) {
   await import(`../${file}.test.js`);
-  // This test begins when those of the file have ended. It has no assertions.
-  await t.test(`end of ${file}`, { timeout: 0 }, async () => {});
+  if (!t.idle) await once(t, 'idle');
+  while (teardowns.length > 0) await teardowns.pop()!();
   const now = { seconds: performance.now() / 1000, cpuSeconds: readCpuSeconds() };
   t.comment(endMarkOf(now.seconds - before.seconds, now.cpuSeconds - before.cpuSeconds));
   before = now;
 }
+t.end();
