@@ -47,7 +47,7 @@ part_simulations() {
 }
 part_coverage() { tests 'the consensus core, with its branch coverage' npm run --silent coverage; }
 part_liars() { tests 'a sample of lies over HTTP' npm run --silent http-liar -- healthy --minutes 1.5; }
-part_mutants() { step 'a sample of mutants' npm run --silent mutants -- --sample 8 --seed "$commit"; }
+part_mutants() { step 'a sample of mutants' npm run --silent mutants -- --sample 9 --seed "$commit"; }
 part_package() { tests 'a release: build, install, run' npm run --silent test:package; }
 part_native() { tests 'C++ under sanitizers, and fuzzers' npm run --silent test:native -- 10; }
 part_verbs() { tests 'RDMA device in a virtual machine' npm run --silent test:verbs; }

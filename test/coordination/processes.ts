@@ -1,12 +1,13 @@
 /** Orderers and their gateways, as the processes that users start. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { type Network, openNetwork } from '../../cli/network/home.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { commandLine, verbatim } from '../networks/command-line.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import type { CommandResult } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
@@ -40,7 +41,7 @@ export async function startNetwork(
   const folder = await makeTempFolder(t);
   const environment = {
     VERBATIM_HOME: join(folder, 'home'),
-    VERBATIM_BASE_PORT: String(await findFreeBasePort(4)),
+    VERBATIM_BASE_PORT: String(await reserveBasePort(t)),
   };
   const run = (...args: readonly string[]) => verbatim(args, environment);
   const gateways: ChildProcess[] = [];

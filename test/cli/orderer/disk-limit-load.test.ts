@@ -1,9 +1,9 @@
 /** Several times the limit of the disk is written, in huge and in tiny transactions. */
+
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { diskFolder } from '../../../base/io/disk.ts';
-import { createBenchNetwork } from '../../../bench/rest/network.ts';
 import { fetchChain, fetchCluster } from '../../../cli/network/health.ts';
 import { apiUrl, ordererHome } from '../../../cli/network/home.ts';
 import { readSettingsFile, settingsFile } from '../../../cli/network/orderer-settings.ts';
@@ -16,6 +16,7 @@ import { ConfigHistory } from '../../../orderer/epoch/config-history.ts';
 import { DiskLimit } from '../../../orderer/host/rest/disk-limit.ts';
 import { Pruner } from '../../../orderer/pruning/pruner.ts';
 import { verbatim } from '../../networks/command-line.ts';
+import { startNetwork, startOrderers } from '../../networks/network.ts';
 import { sizeOf } from '../../support/folder-size.ts';
 import { until } from '../../support/programs.ts';
 import { SignedChain } from '../../support/signed-chain.ts';
@@ -36,12 +37,9 @@ async function write(base: string, bytes: number): Promise<void> {
 
 t.test('disk limit: one command frees the space at once, and it stays free', async (t) => {
   const limitBytes = 80e6;
-  const own = await createBenchNetwork({ orderers: 1, writers: 'anyone', durability: 'sync' });
-  t.teardown(() => own.close());
-  const { network } = own;
+  const network = await startNetwork(t, { orderers: 1, writers: 'anyone' });
   const [home, url] = [ordererHome(network.home, 1), apiUrl(network, 1)];
   const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: network.home });
-  await own.start();
   t.match(await run('network', 'settings', 'pruning=allowed'), { code: 0, stderr: /for good/ });
   await write(url, 1.5 * limitBytes);
   const file = settingsFile(home);
@@ -64,7 +62,7 @@ t.test('disk limit: one command frees the space at once, and it stays free', asy
     t.pass(`${sizeOf(home)} bytes after round ${round}`);
   }
   await supervise(network).stop([1]);
-  await own.start();
+  await startOrderers(network);
   await write(url, 1);
   t.ok(Number((await fetchChain(url)).oldest) > Number(height) + 100);
 });

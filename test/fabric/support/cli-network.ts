@@ -11,9 +11,8 @@ import {
   ordererMspFolder,
   restUrl,
 } from '../../../cli/fabric/home.ts';
-import { fetchFabricState, participationClient, portsOf } from '../../../cli/fabric/orderers.ts';
+import { fetchFabricState, participationClient } from '../../../cli/fabric/orderers.ts';
 import { readAdminTls } from '../../../cli/fabric/participation.ts';
-import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import { waitForState } from '../../../cli/supervisor/orderer-state.ts';
 import { DeliverClient } from '../../../fabric/channels/deliver-client.ts';
 import { readMspFolder } from '../../../fabric/settings/msp-folder.ts';
@@ -23,6 +22,7 @@ import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { verifyBlockSignatures } from '../../../ledger/fabric/block-signatures.ts';
 import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
 import { verbatim } from '../../networks/command-line.ts';
+import { reserveBasePort } from '../../networks/ports.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 
 export const organisation = 'organizations/peerOrganizations/org1.example.com';
@@ -33,10 +33,7 @@ export async function startNetwork(t: Test, ...options: string[]) {
   const home = join(folder, 'home');
   // A restart asks the peer of the network, which must not be another program on this machine.
   const peerPortOf = (basePort: number): number => basePort + 400;
-  const basePort = await findFreeBasePort(4, undefined, (basePort, id) => [
-    ...portsOf(basePort, id),
-    ...(id === 1 ? [peerPortOf(basePort)] : []),
-  ]);
+  const basePort = await reserveBasePort(t);
   const environment = { VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(basePort) };
   const run = (...args: string[]) => verbatim(args, environment);
   const fabric = (...args: string[]) => run('fabric', 'network', ...args);
