@@ -2,12 +2,56 @@
  * Makes files durable that were written once and are needed for ever, such as keys, block 0 and a
  * restored backup. Otherwise a power failure within the next half minute leaves them empty.
  */
-import { fsync } from 'node:fs';
-import { lstat, open, readdir } from 'node:fs/promises';
+import { existsSync, fsync } from 'node:fs';
+import { lstat, open, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 
 /** Number of files that are open at a time. */
 const openFilesMax = 16;
+
+export type FolderOptions = {
+  /** Where the files are made. It must be on the same file system. Default: the folder with the ending `.new`. */
+  readonly unfinished?: string;
+  /** The name of a file that is never removed if `unfinished` has it before the call. */
+  readonly kept?: string;
+  /** Runs when the files are durable. It may still refuse them, or move an earlier folder away. */
+  readonly onDurable?: (unfinished: string) => Promise<void>;
+  /** Takes the place of the rename, where a folder cannot be replaced. If it rejects, the files are removed. */
+  readonly commit?: () => Promise<void>;
+};
+
+/**
+ * Creates a folder with all of its files or not at all, even if the power fails. `fill` makes the folder and its files
+ * under another name. What a failed call has made is removed at once, and what a killed one has made by the next call.
+ */
+export async function createWholeFolder(
+  folder: string,
+  fill: (unfinished: string) => Promise<void>,
+  { unfinished = `${folder}.new`, kept, onDurable, commit }: FolderOptions = {},
+): Promise<void> {
+  const hasKept = kept !== undefined && existsSync(join(unfinished, kept));
+  async function clear(): Promise<void> {
+    if (!hasKept) return rm(unfinished, { recursive: true, force: true });
+    for (const name of await readdir(unfinished))
+      if (name !== kept) await rm(join(unfinished, name), { recursive: true });
+  }
+  await clear();
+  try {
+    await fill(unfinished);
+    await makeDurable(unfinished);
+    await onDurable?.(unfinished);
+    await (commit ? commit() : renameDurably(unfinished, folder));
+  } catch (error) {
+    await clear().catch(() => {}); // `error` is the one to report
+    throw error;
+  }
+}
+
+/** Renames a file or folder, and syncs the folders that have its new and its old name. */
+export async function renameDurably(from: string, to: string): Promise<void> {
+  await rename(from, to);
+  for (const folder of new Set([dirname(to), dirname(from)])) await syncEntry(folder);
+}
 
 /** Makes a file or folder durable: its contents, its name, and the folders above it. */
 export async function makeDurable(path: string): Promise<void> {

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rename } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
+import { makeDurable, renameDurably, syncEntry } from '../../base/io/durable-folder.ts';
 import { readDurableHeight } from '../../ledger/store/ledger-reader.ts';
 import { isAnchorFile } from '../client/anchors.ts';
 import { listNames } from './location.ts';
@@ -66,8 +66,7 @@ export async function replaceLedger(
   for (const name of findPresent(folder)) {
     // The copy of an interrupted restore is deleted with the rest of `built`.
     const kept = isPrevious(replacement, name) ? join(aside, name) : join(built, `${name}.old`);
-    await rename(join(folder, name), kept);
-    await Promise.all([dirname(kept), folder].map(syncEntry));
+    await renameDurably(join(folder, name), kept);
   }
   // Block 0 of the first channel of a REST orderer is where its settings say. An anchor stays in its place, so that the
   // orderer refuses a backup whose chain is abandoned or forged.

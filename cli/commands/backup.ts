@@ -1,10 +1,10 @@
 /** `verbatim backup` and `verbatim restore`: the files that they take, and what they print. */
 import { createReadStream, existsSync, rmSync, statSync } from 'node:fs';
-import { open, realpath, rename } from 'node:fs/promises';
+import { open, realpath } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
-import { syncEntry, syncFile } from '../../base/io/durable-folder.ts';
+import { renameDurably, syncFile } from '../../base/io/durable-folder.ts';
 import { nameUnfinished, removeUnfinished } from '../../base/io/durable-write.ts';
 import { introductionFile } from '../../orderer/files/introduction.ts';
 import { ArchiveReader, type Contents, magic, type Output } from '../backup/archive.ts';
@@ -100,8 +100,7 @@ async function toFile<T>(name: string, write: (output: Output) => Promise<T>): P
   try {
     const result = await write((bytes) => output.writeFile(bytes));
     await syncFile(output.fd);
-    await rename(unfinished, file);
-    await syncEntry(dirname(file));
+    await renameDurably(unfinished, file);
     return result;
   } finally {
     await output.close();

@@ -1,11 +1,11 @@
 /** Creates the folder of the orderer that a card of this machine describes. */
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
-import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
+import { createWholeFolder } from '../../base/io/durable-folder.ts';
 import { formatAddress } from '../../base/text.ts';
 import { hostAndPort } from '../../ledger/config/addresses.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
@@ -101,34 +101,34 @@ export async function installOrderer(home: string, installation: Installation): 
       `Orderer ${settings.id} was not installed: the key of its card is not in ${home}, or is that of an orderer with another number or chain. \`verbatim card --new-orderer\` makes a card with a new key.`,
     );
   }
-  for (const name of await readdir(unfinished))
-    if (name !== 'key.pem') await rm(join(unfinished, name), { recursive: true });
-  await createOrdererFolder(unfinished, genesisOf(first).bytes, settings);
-  for (const root of further) {
-    const { channel, hash: genesis } = genesisOf(root);
-    const owner = { orderer: settings.id, genesis };
-    await createChannelFolder(
-      channelsFolderOf(unfinished),
-      channel,
-      { [genesisName]: root },
-      owner,
-    );
+  async function fill(): Promise<void> {
+    await createOrdererFolder(unfinished, genesisOf(first).bytes, settings);
+    for (const root of further) {
+      const { channel, hash: genesis } = genesisOf(root);
+      const owner = { orderer: settings.id, genesis };
+      await createChannelFolder(
+        channelsFolderOf(unfinished),
+        channel,
+        { [genesisName]: root },
+        owner,
+      );
+    }
   }
-  await makeDurable(unfinished);
-  for (const earlier of new Set([...listOrdererFolders(home), ...[folder].filter(existsSync)])) {
-    requireRenamable(earlier);
-    await stopOrderer(earlier);
-    keepOldFolder(earlier);
-    console.error(`The earlier orderer is stopped, and its folder is kept as ${earlier}.old.`);
+  async function onDurable(): Promise<void> {
+    for (const earlier of new Set([...listOrdererFolders(home), ...[folder].filter(existsSync)])) {
+      requireRenamable(earlier);
+      await stopOrderer(earlier);
+      keepOldFolder(earlier);
+      console.error(`The earlier orderer is stopped, and its folder is kept as ${earlier}.old.`);
+    }
+    await writeDurably(genesisFile(home), first);
+    for (const root of further) {
+      const file = channelFile(home, genesisOf(root).channel);
+      await mkdir(dirname(file), { recursive: true });
+      await writeDurably(file, root);
+    }
   }
-  await writeDurably(genesisFile(home), first);
-  for (const root of further) {
-    const file = channelFile(home, genesisOf(root).channel);
-    await mkdir(dirname(file), { recursive: true });
-    await writeDurably(file, root);
-  }
-  await rename(unfinished, folder);
-  await syncEntry(home);
+  await createWholeFolder(folder, fill, { unfinished, kept: 'key.pem', onDurable });
   return folder;
 }
 

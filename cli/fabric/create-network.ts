@@ -2,10 +2,10 @@
 
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { rename, rm, writeFile } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
-import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
+import { createWholeFolder } from '../../base/io/durable-folder.ts';
 import { readMspFolder, readPemFiles } from '../../fabric/settings/msp-folder.ts';
 import { type ChannelOptions, createConfigBlock } from '../../ledger/config/fabric-genesis.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -149,13 +149,10 @@ export async function createOrderer(
   const host = ordererHost(network, id);
   const hosts = network.hosts === undefined ? ['localhost', host] : [host];
   const [root, folder] = [certificatesFolder(home), ordererFolder(home, id)];
-  const unfinished = `${folder}.new`;
-  await rm(unfinished, { recursive: true, force: true });
-  await createIdentity(root, ordererOrganisation, 'orderer', ordererName(id), hosts, unfinished);
-  await writeFile(join(unfinished, basename(settingsFile(home, id))), ordererYaml(network, id));
-  await makeDurable(unfinished);
-  await rename(unfinished, folder);
-  await syncEntry(dirname(folder));
+  await createWholeFolder(folder, async (unfinished) => {
+    await createIdentity(root, ordererOrganisation, 'orderer', ordererName(id), hosts, unfinished);
+    await writeFile(join(unfinished, basename(settingsFile(home, id))), ordererYaml(network, id));
+  });
   return readOrderer(home, network, id);
 }
 

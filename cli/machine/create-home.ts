@@ -1,20 +1,13 @@
 /** Creates the folder of a network, with all of its files or not at all. */
-import { existsSync } from 'node:fs';
-import { mkdir, readdir, rm } from 'node:fs/promises';
+import { existsSync, readdirSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import { makeDurable } from '../../base/io/durable-folder.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 import { withLock } from './processes.ts';
 import { unfinishedPrefix } from './unfinished-command.ts';
-import {
-  commitFolder,
-  finishFolder,
-  isBeingMoved,
-  listContent,
-  unfinishedFolderOf,
-} from './volume-root.ts';
+import { createFolderOrVolume, finishFolder, isBeingMoved, listContent } from './volume-root.ts';
 
 /** Calls `create` with a temporary folder. `findNetwork` returns a value if `home` contains a network already. */
 export function createHome(
@@ -44,19 +37,14 @@ export function createHome(
         `VERBATIM_HOME has a ~, which only a shell replaces. Write the whole path of your home folder instead of it.`,
       );
     }
-    const unfinished = unfinishedFolderOf(home);
+    const fill = (folder: string) => makeFolder(folder).then(() => create(folder));
+    const findNetworkFile = (folder: string) =>
+      readdirSync(folder).find((name) => name.endsWith('network.json'))!;
     try {
-      await rm(unfinished, { recursive: true, force: true });
-      await makeFolder(unfinished);
-      await create(unfinished);
-      await makeDurable(unfinished);
-      const made = await readdir(unfinished);
-      await commitFolder(home, made.find((name) => name.endsWith('network.json'))!);
+      await createFolderOrVolume(home, fill, findNetworkFile);
     } catch (error) {
-      await rm(unfinished, { recursive: true, force: true }).catch(() => {}); // `error` is the one to report
       throw describe(home, error);
     }
-    await finishFolder(home);
   });
 }
 

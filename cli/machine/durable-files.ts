@@ -1,7 +1,6 @@
 /** Writes files that must survive a power failure once a command has reported them. */
-import { rename, rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
-import { syncEntry } from '../../base/io/durable-folder.ts';
+import { rm } from 'node:fs/promises';
+import { renameDurably } from '../../base/io/durable-folder.ts';
 import { type WriteOptions, writeFileDurably } from '../../base/io/durable-write.ts';
 import { earlierKeyFileOf } from '../../orderer/files/identity.ts';
 import { findOtherOwner } from './orderer-folder.ts';
@@ -18,6 +17,5 @@ export function writeDurably(
 /** Ends the change of an orderer's key, when all channels list the one in `KEY.next`. */
 export async function useNextKey(keyFile: string): Promise<void> {
   await rm(earlierKeyFileOf(keyFile), { force: true });
-  await rename(`${keyFile}.next`, keyFile);
-  await syncEntry(dirname(keyFile));
+  await renameDurably(`${keyFile}.next`, keyFile);
 }

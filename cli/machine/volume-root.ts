@@ -5,7 +5,12 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { chmod, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { syncEntry } from '../../base/io/durable-folder.ts';
+import {
+  createWholeFolder,
+  type FolderOptions,
+  renameDurably,
+  syncEntry,
+} from '../../base/io/durable-folder.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 import { unfinishedPrefix } from './unfinished-command.ts';
 
@@ -26,32 +31,37 @@ const listNames = (folder: string): string[] => (existsSync(folder) ? readdirSyn
 export const listContent = (folder: string): string[] =>
   listNames(folder).filter((name) => name !== volumeEntry && name !== innerName);
 
-/** Where the files of this new folder are made. */
-export const unfinishedFolderOf = (folder: string): string =>
-  isVolumeRoot(folder) || existsSync(join(folder, innerName))
-    ? join(folder, innerName)
-    : `${folder}.unfinished`;
-
 /**
- * The step after which the files count as made, even if the command is killed. `finishFolder` must follow.
- * `lastName`: the file by which commands recognise the folder.
+ * Like `createWholeFolder`, also for the root of a volume. `findLastName` gets the folder with the new files, and
+ * returns the name of the one by which commands recognise the folder.
  */
-export async function commitFolder(folder: string, lastName: string): Promise<void> {
-  const unfinished = unfinishedFolderOf(folder);
-  if (dirname(unfinished) !== folder) return rename(unfinished, folder);
-  await rename(join(unfinished, lastName), join(folder, `${completePrefix}${lastName}`));
+export async function createFolderOrVolume(
+  folder: string,
+  fill: (unfinished: string) => Promise<void>,
+  findLastName: (unfinished: string) => string,
+  options?: Pick<FolderOptions, 'kept' | 'onDurable'>,
+): Promise<void> {
+  const inner = join(folder, innerName);
+  if (!isVolumeRoot(folder) && !existsSync(inner))
+    return createWholeFolder(folder, fill, { ...options, unfinished: `${folder}.unfinished` });
+  // After this step the files count as made, even if the command is killed.
+  function commit(): Promise<void> {
+    const lastName = findLastName(inner);
+    return rename(join(inner, lastName), join(folder, completePrefix + lastName));
+  }
+  await createWholeFolder(folder, fill, { ...options, unfinished: inner, commit });
+  await finishFolder(folder);
 }
 
 const findLastFile = (folder: string): string | undefined =>
   listNames(folder).find((name) => name.startsWith(completePrefix));
 
-/** True if a command was interrupted between `commitFolder` and the end of `finishFolder`. */
+/** True if a command was interrupted while it moved the files up. `finishFolder` moves the rest. */
 export const isBeingMoved = (folder: string): boolean => findLastFile(folder) !== undefined;
 
 /** The last file gets its name at the end, so no command finds a folder that lacks something. */
 export async function finishFolder(folder: string): Promise<void> {
-  const [inner, lastFile] = [join(folder, innerName), findLastFile(folder)];
-  if (lastFile === undefined) return syncEntry(dirname(folder));
+  const [inner, lastFile] = [join(folder, innerName), findLastFile(folder)!];
   await syncEntry(folder);
   // The root of a volume may belong to another user, who has then chosen its rights. Some file systems have no rights.
   await chmod(folder, 0o700).catch((error) => {
@@ -60,6 +70,5 @@ export async function finishFolder(folder: string): Promise<void> {
   for (const name of listNames(inner)) await rename(join(inner, name), join(folder, name));
   await rm(inner, { recursive: true, force: true });
   await syncEntry(folder);
-  await rename(join(folder, lastFile), join(folder, lastFile.slice(completePrefix.length)));
-  await syncEntry(folder);
+  await renameDurably(join(folder, lastFile), join(folder, lastFile.slice(completePrefix.length)));
 }

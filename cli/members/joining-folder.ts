@@ -1,8 +1,8 @@
 /** The folder of a new orderer of a REST network, from its creation until the orderer has joined. */
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
+import { createWholeFolder } from '../../base/io/durable-folder.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
@@ -83,7 +83,6 @@ export async function createJoiningFolder(
       });
   const folder = ordererHome(home, id);
   requireRenamable(folder);
-  const newFolder = `${folder}.new`;
   const genesis = readAnchor(nodeCrypto, readGenesisFile(home)).genesis.bytes;
   const usual = mostFrequent(installations.map(({ addresses }) => addresses))[id];
   const address = settings.transport.addresses?.[id];
@@ -92,29 +91,25 @@ export async function createJoiningFolder(
   const listsAddresses =
     ownKey !== undefined ||
     survey.config.consenters.some((each) => each.id === id && each.addresses);
-  rmSync(newFolder, { recursive: true, force: true });
-  try {
+  async function fill(newFolder: string): Promise<void> {
     mkdirSync(newFolder, { recursive: true, mode: 0o700 });
     const publicKey = ownKey ?? (await makeKey(ordererKeyFile(newFolder)));
     if (ownKey === undefined) await createOrdererFolder(newFolder, genesis, settings);
     else await writeJson(settingsFile(newFolder), settings);
     const record: JoiningRecord = { command, publicKey, hasNewAddress, listsAddresses };
     writeFileSync(joiningFile(newFolder), JSON.stringify(record));
-    await makeDurable(newFolder);
+  }
+  async function onDurable(newFolder: string): Promise<void> {
     const orderer = readJoining(newFolder, id)!;
     if (!local) requireFreeAddresses(survey, orderer);
     await check?.(orderer.member);
-  } catch (error) {
-    rmSync(newFolder, { recursive: true, force: true });
-    throw error;
+    if (local) {
+      await addMissingAddresses(local, settings);
+      await supervise(local).stop([id]);
+    }
+    keepOldFolder(folder);
   }
-  if (local) {
-    await addMissingAddresses(local, settings);
-    await supervise(local).stop([id]);
-  }
-  keepOldFolder(folder);
-  renameSync(newFolder, folder);
-  await syncEntry(home);
+  await createWholeFolder(folder, fill, { onDurable });
   return readJoining(folder, id)!;
 }
 

@@ -4,10 +4,10 @@
  * folder of an orderer gets an empty journal. Each later one gets none, so the orderer does not vote
  * until a new epoch begins (protocol.md §9).
  */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { mkdir, readlink, rename, rm, symlink } from 'node:fs/promises';
+import { existsSync, readFileSync } from 'node:fs';
+import { mkdir, readlink, rm, symlink } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
+import { renameDurably, syncEntry } from '../../base/io/durable-folder.ts';
 import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
@@ -21,12 +21,11 @@ import { readTrustedGenesis } from '../client/connection.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import {
-  commitFolder,
+  createFolderOrVolume,
   finishFolder,
   isBeingMoved,
   isVolumeRoot,
   listContent,
-  unfinishedFolderOf,
 } from '../machine/volume-root.ts';
 import { createOrdererFolder } from '../network/create-network.ts';
 import { settingsFile } from '../network/orderer-settings.ts';
@@ -107,30 +106,24 @@ async function createFolder(
   settings: string,
   addRecord: (folder: string) => Promise<boolean>,
 ): Promise<'first' | 'again'> {
-  const unfinished = unfinishedFolderOf(home);
-  let isFirst: boolean;
-  try {
+  let isFirst = false;
+  async function fill(unfinished: string): Promise<void> {
     if (!existsSync(unfinished)) await mkdir(unfinished, { mode: 0o700 });
-    for (const path of readdirSync(unfinished).map((name) => join(unfinished, name)))
-      if (path !== seedIdFile(unfinished)) await rm(path, { recursive: true });
     await createOrdererFolder(unfinished, genesis, {
       id,
       api: { access: api.access },
       transport: { provider: transport.provider },
     });
     await linkSettings(unfinished, settings);
-    await makeDurable(unfinished);
-    isFirst = await addRecord(unfinished);
-    if (!isFirst) {
-      await rm(join(unfinished, 'journal'), { recursive: true });
-      await syncEntry(unfinished);
-    }
-    await commitFolder(home, basename(settingsFile(home)));
-  } catch (error) {
-    await rm(unfinished, { recursive: true, force: true });
-    throw error;
   }
-  await finishFolder(home);
+  async function onDurable(unfinished: string): Promise<void> {
+    isFirst = await addRecord(unfinished);
+    if (isFirst) return;
+    await rm(join(unfinished, 'journal'), { recursive: true });
+    await syncEntry(unfinished);
+  }
+  const [lastName, kept] = [basename(settingsFile(home)), basename(seedIdFile(home))];
+  await createFolderOrVolume(home, fill, () => lastName, { kept, onDurable });
   return isFirst ? 'first' : 'again';
 }
 
@@ -139,8 +132,7 @@ async function linkSettings(home: string, target: string): Promise<void> {
   if (link === target || (await readlink(link).catch(() => undefined)) === target) return;
   await rm(`${link}.new`, { force: true });
   await symlink(target, `${link}.new`);
-  await rename(`${link}.new`, link);
-  await syncEntry(home);
+  await renameDurably(`${link}.new`, link);
 }
 
 /** A key, and its successor during `verbatim network rekey`. */

@@ -3,11 +3,11 @@
  * and deleted under another name, so after a power cut a channel is either complete or absent.
  */
 import { randomUUID } from 'node:crypto';
-import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ParticipationError } from '../../../api/port.ts';
 import { diskFolder } from '../../../base/io/disk.ts';
-import { makeDurable } from '../../../base/io/durable-folder.ts';
+import { createWholeFolder, renameDurably } from '../../../base/io/durable-folder.ts';
 import { channelNameError } from '../../../ledger/fabric/config-map.ts';
 import { createStore } from '../../../ledger/store/disk-store.ts';
 import { createJournal } from '../../journal/disk-journal.ts';
@@ -35,21 +35,18 @@ export async function createChannelFolder(
   // An empty folder is replaced.
   if ((await listFolder(folder).catch(() => undefined))?.length !== 0)
     throw new ParticipationError('exists', `channel already exists, or other data is in ${folder}`);
-  const building = join(parent, `${unfinished}.${randomUUID()}`);
-  await mkdir(building, { recursive: true });
-  try {
+  async function fill(building: string): Promise<void> {
+    await mkdir(building, { recursive: true });
     for (const [name, bytes] of Object.entries(files)) await writeFile(join(building, name), bytes);
     const home = diskFolder(building);
     await createIncarnation(home);
     await createStore(home);
     if (journalOwner)
       await createJournal({ folder: home.folder('journal'), ...journalOwner, ...oneOfMany });
-    await makeDurable(building);
-    await rename(building, folder);
-  } finally {
-    await rm(building, { recursive: true, force: true });
   }
-  await diskFolder(parent).sync();
+  await createWholeFolder(folder, fill, {
+    unfinished: join(parent, `${unfinished}.${randomUUID()}`),
+  });
   return folder;
 }
 
@@ -92,7 +89,6 @@ export async function listFolder(folder: string): Promise<string[]> {
 
 export async function deleteChannelFolder(parent: string, channel: string): Promise<void> {
   const trash = join(parent, `${deleted}.${randomUUID()}`);
-  await rename(join(parent, channel), trash);
-  await diskFolder(parent).sync();
+  await renameDurably(join(parent, channel), trash);
   await rm(trash, { recursive: true, force: true });
 }

@@ -10,9 +10,9 @@
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, rename } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { syncEntry } from '../../../base/io/durable-folder.ts';
+import { renameDurably } from '../../../base/io/durable-folder.ts';
 import { withEnding, writeFileDurably } from '../../../base/io/durable-write.ts';
 import { deleteChannelFolder, listFolder } from '../channels/channel-folders.ts';
 
@@ -44,8 +44,7 @@ export async function keepFolder(
   const kept = keptFolderIn(parent);
   await mkdir(kept, { recursive: true });
   await writeFileDurably(markOf(parent, chain), name);
-  await rename(join(parent, chain.name), join(kept, name));
-  await Promise.all([kept, parent].map(syncEntry));
+  await renameDurably(join(parent, chain.name), join(kept, name));
   return join(kept, name);
 }
 
@@ -54,8 +53,7 @@ export async function bringBack(parent: string, chain: NamedChain): Promise<bool
   const kept = keptFolderIn(parent);
   const name = mayHaveVoted(parent, chain) ? await readFile(markOf(parent, chain), 'utf8') : '';
   if (!(await listFolder(kept)).includes(name)) return false;
-  await rename(join(kept, name), join(parent, chain.name));
-  await Promise.all([kept, parent].map(syncEntry));
+  await renameDurably(join(kept, name), join(parent, chain.name));
   return true;
 }
 
