@@ -30,7 +30,12 @@ import { findSlot, type PooledBatch, type SharedState } from './state.ts';
 const dueBatchesMax = 32;
 
 /** Call once per tick. Returns the most ticks for which a batch has been due, or the same share of `deadline` in blocks. */
-export function countDueTicks(state: SharedState, isPaused: boolean, deadline = 0): number {
+export function countDueTicks(
+  state: SharedState,
+  isPaused: boolean,
+  deadline = 0,
+  decidedBatches = findDecidedBatches(state),
+): number {
   const { config, pool, decided, newestCheckpoint } = state;
   // The others may be half a window beyond the newest checkpoint. From there, a correct primary empties its pipeline, and
   // serves every origin twice.
@@ -38,7 +43,6 @@ export function countDueTicks(state: SharedState, isPaused: boolean, deadline = 
   // Idle origins need no share. But none gets more than half, because a block of large batches may be full with that.
   const busyOrigins = pool.waitingByOrigin.filter((waiting) => waiting.length > 0);
   const shares = Math.max(2, busyOrigins.length);
-  const decidedBatches = findDecidedBatches(state);
   let longest = 0;
   for (const waiting of busyOrigins) {
     let isNext = true;

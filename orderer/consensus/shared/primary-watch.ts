@@ -8,7 +8,13 @@ import { hasWaitingBatches, isFree } from './batch-pool.ts';
 import { countDueTicks, findDecidedBatches } from './due-batches.ts';
 import type { Outbox } from './message.ts';
 import { hasRoom } from './proposing.ts';
-import { isViewActive, primaryOf, type SharedState, type SuspicionCause } from './state.ts';
+import {
+  isViewActive,
+  type PooledBatch,
+  primaryOf,
+  type SharedState,
+  type SuspicionCause,
+} from './state.ts';
 import { suspect } from './synchronizer.ts';
 import { isRequestedByQuorum, isUnreachable, timeoutDoublingsMax } from './views.ts';
 
@@ -107,9 +113,10 @@ function updateTimers(state: SharedState): void {
   if (isEpochOver || !hasSequenceUnderWay(state)) timers.undecided = 0;
   else if (!isInPause) timers.undecided++;
   const deadline = dueShare * timeoutTicks(state);
-  timers.oldestDue = isEpochOver ? 0 : countDueTicks(state, isInPause, deadline);
+  const decidedBatches = findDecidedBatches(state);
+  timers.oldestDue = isEpochOver ? 0 : countDueTicks(state, isInPause, deadline, decidedBatches);
 
-  const isSlow = !isInPause && isNeglectingBatches(state);
+  const isSlow = !isInPause && isNeglectingBatches(state, decidedBatches);
   timers.slowPrimary = Math.max(0, Math.min(slowTicksMax, timers.slowPrimary + (isSlow ? 1 : -1)));
 }
 
@@ -118,10 +125,9 @@ function updateTimers(state: SharedState): void {
  * sequences in flight. This is reported as a slow primary, and not a cause for suspicion: a primary
  * under high load looks the same, and the next one may be no faster.
  */
-function isNeglectingBatches(state: SharedState): boolean {
+function isNeglectingBatches(state: SharedState, decidedBatches: Set<PooledBatch>): boolean {
   const { pool, accepted, decided, ticks, config } = state;
   if (accepted - decided >= config.depth / 4) return false;
-  const decidedBatches = findDecidedBatches(state);
   for (const waiting of pool.waitingByOrigin) {
     for (const batch of waiting) {
       if (decidedBatches.has(batch)) continue;
