@@ -55,6 +55,12 @@ export function requireEncodable(name: string, text: string): string {
 }
 
 /** `host:port`, with an IPv6 address in brackets. */
-export function formatAddress(host: string, port: number): string {
+export function formatAddress({
+  host,
+  port,
+}: {
+  readonly host: string;
+  readonly port: number;
+}): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }

@@ -69,7 +69,7 @@ export function withNamedCounters<Member extends CounterHolder>(
   }));
   const missing = next.filter(({ counter }) => counter === undefined);
   if (missing.length === 0) return next;
-  const orderers = missing.map(({ id, host, port }) => `${id} (${formatAddress(host, port)})`);
+  const orderers = missing.map((each) => `${each.id} (${formatAddress(each)})`);
   const options = missing.map(({ id }) => `--counter ${id}=<key>:<instance>`);
   throw new Failure(
     'usage',

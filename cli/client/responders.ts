@@ -118,7 +118,7 @@ export function urlsOf(
   if (addresses && !named.includes(addresses.api)) named.push(addresses.api);
   // The config of a Fabric channel has the addresses for gRPC.
   if (named.length === 0 && kind !== 'fabric')
-    named.push(`${new URL(url).protocol}//${formatAddress(host, port)}`);
+    named.push(`${new URL(url).protocol}//${formatAddress({ host, port })}`);
   // A faulty member can list a host that no URL may have.
   return named.map((endpoint) => inChannelOf(url, endpoint)).filter((each) => URL.canParse(each));
 }

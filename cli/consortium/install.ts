@@ -68,11 +68,11 @@ export function ownSettings(card: OwnPart, id: number): OrdererSettings {
 
 /** A name, or the address of a router, may lead to any address of this machine. */
 function listenAddress({ host, port }: Address): string {
-  if (isOwnAddress(host)) return formatAddress(host, port);
+  if (isOwnAddress(host)) return formatAddress({ host, port });
   const hasIpv6 = Object.values(networkInterfaces())
     .flat()
     .some((entry) => entry?.family === 'IPv6' && !entry.internal && entry.scopeid === 0);
-  return formatAddress(hasIpv6 ? '::' : '0.0.0.0', port);
+  return formatAddress({ host: hasIpv6 ? '::' : '0.0.0.0', port });
 }
 
 export type Installation = {

@@ -32,7 +32,7 @@ export function addressesAt(
   if (apiPort === transportPort)
     throw new Failure('usage', 'The API and the transport need different ports.');
   const bare = withoutBrackets(host).toLowerCase();
-  const at = (port: number): string => formatAddress(bare, port);
+  const at = (port: number): string => formatAddress({ host: bare, port });
   const addresses = {
     api: `${tls ? 'https' : 'http'}://${at(apiPort)}`,
     transport: at(transportPort),

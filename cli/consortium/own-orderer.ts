@@ -29,7 +29,7 @@ export function otherUrls({ consenters }: NextConfig, ownId: number): Record<str
     .filter(({ id }) => id !== ownId)
     .map(({ id, addresses, host, port }) => [
       id,
-      addresses?.api ?? `http://${formatAddress(host, port)}`,
+      addresses?.api ?? `http://${formatAddress({ host, port })}`,
     ]);
   // A faulty member can list a host that no URL may have.
   return Object.fromEntries(entries.filter(([, url]) => URL.canParse(String(url))));

@@ -102,7 +102,7 @@ function announce(gateway: Gateway, { host }: Address): void {
   void gateway.ready.then(() => {
     clearTimeout(hint);
     const { head, state } = gateway.follower.appliedChain;
-    const address = formatAddress(host, gateway.port);
+    const address = formatAddress({ host, port: gateway.port });
     if (head.config.settings.writers === 'anyone')
       console.error(
         'Warning: this channel has writers=anyone, so that an orderer can write as a gateway.',

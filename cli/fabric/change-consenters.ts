@@ -118,7 +118,7 @@ export function addConsenter(
   if (present !== undefined && !hasSameCertificates(present, consenter)) {
     throw new Failure(
       'rejected',
-      `Orderer ${present.id} has the address ${formatAddress(host, port)} already. Replace it instead.`,
+      `Orderer ${present.id} has the address ${formatAddress({ host, port })} already. Replace it instead.`,
     );
   }
   if (present !== undefined) return noChange(config);
@@ -226,9 +226,7 @@ function changeEndpoints(
   }
   return ordererEndpoints.map(({ mspId, endpoints }) => {
     const [before, after] = [removed, added].map((place) =>
-      place && ['', mspId].includes(place.mspId)
-        ? formatAddress(place.host, place.port)
-        : undefined,
+      place && ['', mspId].includes(place.mspId) ? formatAddress(place) : undefined,
     );
     const others = endpoints.filter((address) => address !== before || address === after);
     const isListed = after === undefined || others.includes(after);

@@ -56,7 +56,7 @@ async function findAllConsenters(
     orderers = (await Promise.all(clients.map(fetchOrderer))).flat();
     const silent = consenters
       .filter(({ id }) => !orderers.some((found) => found.id === id))
-      .map(({ host, port }) => `${formatAddress(host, port)} has not reported its state.`);
+      .map((consenter) => `${formatAddress(consenter)} has not reported its state.`);
     return silent.length === 0 ? undefined : [...silent, ...errors].join('\n  ');
   });
   if (problem === undefined) return orderers;

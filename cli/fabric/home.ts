@@ -103,9 +103,9 @@ export const restUrl = (network: FabricNetwork, id: number): string =>
 export const ordererHost = (network: Endpoints, id: number): string =>
   withoutBrackets(apiHost(network, id));
 export const ordererAddress = (network: Endpoints, id: number): string =>
-  formatAddress(ordererHost(network, id), ordererPort(network, id));
+  formatAddress({ host: ordererHost(network, id), port: ordererPort(network, id) });
 export const adminAddress = (network: Endpoints, id: number): string =>
-  formatAddress(ordererHost(network, id), adminPort(network, id));
+  formatAddress({ host: ordererHost(network, id), port: adminPort(network, id) });
 
 /** Undefined if there is no such network in this folder. */
 export function findFabricNetwork(home: string): FabricNetwork | undefined {

@@ -48,7 +48,7 @@ function fabricSettings(network: YamlOptions, id: number): string {
   // On a machine of its own, an orderer is reached at addresses that it may not have itself.
   const everywhere = ordererHost(network, id).includes(':') ? '::' : '0.0.0.0';
   const host = network.hosts === undefined ? '127.0.0.1' : everywhere;
-  const listen = (port: number) => `"${formatAddress(host, port)}"`;
+  const listen = (port: number) => `"${formatAddress({ host, port })}"`;
   return `# Settings of orderer ${id}, with the keys of Hyperledger Fabric. A variable such as
 # ORDERER_GENERAL_LISTENPORT overrides the setting General.ListenPort.
 General:

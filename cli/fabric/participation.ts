@@ -88,9 +88,7 @@ export function connectToAdminPorts(
   const tls = ca && cert && key && { ca, cert, key };
   if (!tls && files.length > 0)
     throw new Failure('usage', 'Use --ca-file, --client-cert and --client-key together.');
-  const unique = new Set(
-    addresses.map(parseAddress).map(({ host, port }) => formatAddress(host, port)),
-  );
+  const unique = new Set(addresses.map(parseAddress).map(formatAddress));
   return { orderers: [...unique].map((address) => new ParticipationClient(address, tls)), tls };
 }
 

@@ -46,6 +46,5 @@ export const isHostName = (text: string): boolean =>
 
 /** Checks a `host:port` that an operator has typed, and returns its usual form. */
 export function normaliseAddress(text: string): string {
-  const { host, port } = parseAddress(text);
-  return formatAddress(host, port);
+  return formatAddress(parseAddress(text));
 }

@@ -39,7 +39,7 @@ export function findInstalledConfig(home: string): OrdererConfig | undefined {
 
 /** The URL at which this machine reaches the API of its orderer. */
 export function ownApiUrl({ id, api, tls }: OrdererConfig): string {
-  const address = formatAddress(reachableHost(api.listen.host), api.listen.port);
+  const address = formatAddress({ host: reachableHost(api.listen.host), port: api.listen.port });
   // The certificate is valid for the name in `api.endpoints`.
   if (tls.certificateFile === undefined) return `http://${address}`;
   return api.endpoints[id] ?? `https://${address}`;

@@ -103,7 +103,7 @@ export async function recordMembers({ home, local, urls }: Administration): Prom
   const { consenters, faultModel } = await fetchConfig(urls);
   const added = consenters
     .filter(({ id }) => network.hosts !== undefined && network.hosts[id - 1] === undefined)
-    .map(({ id, host, port }) => [id, formatAddress(host, port)]);
+    .map((consenter) => [consenter.id, formatAddress(consenter)]);
   const addresses = { ...Object.fromEntries(added), ...network.addresses };
   const orderers = consenters.map(({ id }) => id).sort((a, b) => a - b);
   await writeNetwork(home, {

@@ -1,10 +1,10 @@
 /** The chain as the other orderers of a channel serve it to their clients, through Deliver. */
 
+import { formatAddress } from '../../base/text.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
 import type { ChannelConnections } from '../../orderer/host/channels/open-channel.ts';
-import { joinAddress } from '../../orderer/transport/listen-addresses.ts';
 import { DeliverClient } from './deliver-client.ts';
 import type { OwnCredentials } from './own-credentials.ts';
 
@@ -40,8 +40,8 @@ export class OtherOrderers {
   }
 
   #findAddresses(): readonly string[] {
-    const own = this.#config.consenters.filter(this.#credentials.isSelf).map(joinAddress);
-    const consenters = this.#config.consenters.map(joinAddress);
+    const own = this.#config.consenters.filter(this.#credentials.isSelf).map(formatAddress);
+    const consenters = this.#config.consenters.map(formatAddress);
     const endpoints = this.#config.ordererEndpoints.flatMap((each) => each.endpoints);
     return [...new Set([...consenters, ...endpoints])].filter((address) => !own.includes(address));
   }
@@ -49,7 +49,7 @@ export class OtherOrderers {
   get connections(): ChannelConnections['remoteChains'] {
     return {
       addresses: () => this.addresses,
-      addressesOf: (consenter) => [joinAddress(consenter)],
+      addressesOf: (consenter) => [formatAddress(consenter)],
       open: (address) => this.open(address),
     };
   }

@@ -114,7 +114,7 @@ function ordererGroup(options: ChannelOptions): ConfigGroup {
   const { ordererOrganisation, consenters, fastPath = false, faultModel = 'byzantine' } = options;
   const isBft = hasTypeBft(options);
   const { name, mspId, msp } = ordererOrganisation;
-  const addresses = consenters.map(({ host, port }) => formatAddress(host, port));
+  const addresses = consenters.map(formatAddress);
   const organisation = newGroup({
     values: { MSP: msp, Endpoints: encodeMessage('OrdererAddresses', { addresses }) },
     policies: {

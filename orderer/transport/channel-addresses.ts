@@ -8,7 +8,7 @@ import { lstatSync, mkdirSync } from 'node:fs';
 import { BlockList, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { joinAddress } from './listen-addresses.ts';
+import { formatAddress } from '../../base/text.ts';
 
 /** The dynamic ports. RDMA has port numbers of its own: they take none from TCP. */
 const firstPort = 49_152;
@@ -29,7 +29,7 @@ export function channelSocket(folder: string, channel: string, orderer: string):
 export function channelNicAddresses(host: string, channel: string, orderer: string): string[] {
   const digest = digestOf(channel, orderer);
   return Array.from({ length: portsPerChannel }, (_, index) =>
-    joinAddress({ host, port: firstPort + (digest.readUInt16LE(2 * index) % portCount) }),
+    formatAddress({ host, port: firstPort + (digest.readUInt16LE(2 * index) % portCount) }),
   );
 }
 

@@ -4,8 +4,9 @@
  */
 import { isIP } from 'node:net';
 import type { AddressGuard } from '../../base/address-guard.ts';
+import { formatAddress } from '../../base/text.ts';
 import type { Log } from '../observability/log.ts';
-import { joinAddress, splitAddress } from './listen-addresses.ts';
+import { splitAddress } from './listen-addresses.ts';
 
 /** A name is looked up again when its peer is dialled after this time. */
 const lookupAgeMaxMs = 1_000;
@@ -30,7 +31,7 @@ export class ListedAddresses {
       this.#entries.set(orderer, { host, allowed: [], dueMs: 0 });
     const entry = this.#entries.get(orderer)!;
     if (performance.now() >= entry.dueMs) void this.#refresh(orderer, entry);
-    return entry.allowed.map((ip) => joinAddress({ host: ip, port }));
+    return entry.allowed.map((ip) => formatAddress({ host: ip, port }));
   }
 
   async #refresh(orderer: number, entry: Entry): Promise<void> {

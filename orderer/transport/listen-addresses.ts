@@ -7,7 +7,6 @@
  * Returns them in the order in which to try them: the machine may have no IPv6, or another program
  * may use the port at some other address.
  */
-import { formatAddress } from '../../base/text.ts';
 export function listenAddresses(address: string): readonly [string, ...string[]] {
   const [host = '', port = ''] = address.split(/:(?=\d+$)/);
   const isFixed = /^(\[.*\]|[\d.]+|(.+\.)?localhost)$/i.test(host);
@@ -22,8 +21,4 @@ export function splitAddress(address: string): { readonly host: string; readonly
     host: host.startsWith('[') ? host.slice(1, -1) : host,
     port: Number(address.slice(colon + 1)),
   };
-}
-
-export function joinAddress({ host, port }: ReturnType<typeof splitAddress>): string {
-  return formatAddress(host, port);
 }

@@ -10,7 +10,7 @@ import { basename, dirname, join } from 'node:path';
 import type { MessagePort } from 'node:worker_threads';
 import type { AddressGuard } from '../../base/address-guard.ts';
 import { budget } from '../../base/limits/budget.ts';
-import { toHex } from '../../base/text.ts';
+import { formatAddress, toHex } from '../../base/text.ts';
 import { version } from '../../base/version.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { versionGateOf, versionOf } from '../encoding/protocol-versions.ts';
@@ -27,7 +27,7 @@ import {
 } from './channel-addresses.ts';
 import { FallbackTransport } from './fallback-transport.ts';
 import { ListedAddresses } from './listed-addresses.ts';
-import { joinAddress, splitAddress } from './listen-addresses.ts';
+import { splitAddress } from './listen-addresses.ts';
 import { claimMemory, type MemoryClaim } from './memory-claims.ts';
 import { type Subscription, subscribe } from './port-subscription.ts';
 import type { Provider, RdmaOptions } from './rdma-options.ts';
@@ -129,7 +129,7 @@ function openAtChannelConfig(member: Member): Transport {
   const { channel, self, tunnels, log } = member;
   const { provider, nicAddress, socketFolder = defaultSocketFolder } = member.settings();
   const createTcp = (more: Partial<RdmaOptions>): Transport =>
-    createTransport(member, 'tcp', (consenter) => [joinAddress(consenter)], {
+    createTransport(member, 'tcp', (consenter) => [formatAddress(consenter)], {
       ...acceptFrom(member, undefined),
       ...(provider === 'verbs' && { nicAddress: nicAddress ?? hostOfConfig }),
       tunnels,
@@ -146,9 +146,9 @@ function openAtChannelConfig(member: Member): Transport {
     return nicAddress !== undefined && isInOwnSubnet(told, nicAddress) ? told : host;
   };
   const addressesOf: AddressesOf = (consenter, peer) => {
-    if (provider === 'shm') return [channelSocket(socketFolder, channel, joinAddress(consenter))];
+    if (provider === 'shm') return [channelSocket(socketFolder, channel, formatAddress(consenter))];
     const host = nicHostOf(consenter, peer);
-    return host === undefined ? [] : channelNicAddresses(host, channel, joinAddress(consenter));
+    return host === undefined ? [] : channelNicAddresses(host, channel, formatAddress(consenter));
   };
   const isClaimed = provider === 'shm' && socketFolder === defaultSocketFolder;
   const options = isClaimed ? { beforeListen: () => claimSocketFolder(socketFolder) } : {};

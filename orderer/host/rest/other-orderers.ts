@@ -3,6 +3,7 @@
  * the orderer has an introduction, and otherwise with the token that the orderers share.
  */
 import { existsSync } from 'node:fs';
+import { formatAddress } from '../../../base/text.ts';
 import { createKeyFetch, firstAccepted } from '../../../client/key-connection.ts';
 import { RemoteChain } from '../../../client/remote-chain.ts';
 import type { Fetch } from '../../../client/request.ts';
@@ -15,7 +16,6 @@ import { LiveFiles } from '../../files/live-files.ts';
 import type { Log } from '../../observability/log.ts';
 import type { RemoteChains } from '../../reconfiguration/chain-follower.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
-import { joinAddress } from '../../transport/listen-addresses.ts';
 import { guardOf, readKeyIdentities } from './key-identities.ts';
 import { keyFailureLogger } from './peer-fetch.ts';
 
@@ -65,7 +65,7 @@ export function otherOrderers({
   /** With TLS, an orderer expects it of the others, too: it must not send its token unencrypted. */
   const listedUrl = (consenter: Consenter): string =>
     consenter.addresses?.api ??
-    `${tls.certificateFile === undefined ? 'http' : 'https'}://${joinAddress(consenter)}`;
+    `${tls.certificateFile === undefined ? 'http' : 'https'}://${formatAddress(consenter)}`;
 
   function fetchAt(address: string, expected: Consenter | undefined): Fetch {
     const { introduction, identities, fetches } = files.get();
