@@ -51,7 +51,7 @@ function indentJson(json: string): string {
   return text;
 }
 
-export const toHexDigits = (bytes: Uint8Array, separator = ''): string =>
+const toHexDigits = (bytes: Uint8Array, separator = ''): string =>
   Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(separator);
 
 function hexDump(bytes: Uint8Array): string {

@@ -129,7 +129,7 @@ export function signingOf({ config, block }: StatedBlock, id: number) {
 export const withSignature = (terms: RestartTerms, part: Omit<Part, 'statement'>): RestartTerms =>
   withPart(terms, { ...part, statement: empty });
 
-export function findSignatures(terms: RestartTerms, stated: StatedBlock) {
+function findSignatures(terms: RestartTerms, stated: StatedBlock) {
   const parts = partsOf(terms, stated.config);
   return restartSignerSet(terms.crypto, stated.config).members.flatMap(({ id, name, key }) => {
     const { identifierHeader, bytes } = signingOf(stated, id);

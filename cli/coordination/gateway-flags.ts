@@ -8,7 +8,7 @@ import type { ChainFlags } from './chain-options.ts';
 
 export type StartFlags = ChainFlags & FlagsOf<typeof startFlags>;
 
-export function parseListen(text: string): Address {
+function parseListen(text: string): Address {
   const address = parseGatewayAddress(
     /^:?\d+$/.test(text) ? `127.0.0.1:${text.replace(':', '')}` : text,
   );

@@ -13,7 +13,7 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import type { Log } from '../observability/log.ts';
 
-export const signatureFileName = 'signatures';
+const signatureFileName = 'signatures';
 const entryBytes = 128;
 
 export class SignatureFile {

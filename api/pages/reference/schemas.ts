@@ -14,7 +14,7 @@ const join = (items: readonly Child[], separator: string): Child =>
   items.map((item, index) => [index > 0 && separator, item]);
 
 /** A short phrase, such as "array of Block" or "integer, 1 to 1000". */
-export function drawType(schema: Schema): Child {
+function drawType(schema: Schema): Child {
   const name = schema.$ref?.split('/').at(-1);
   if (name !== undefined) return link(`#schema-${name}`, name);
   const alternatives = schema.oneOf ?? schema.anyOf;

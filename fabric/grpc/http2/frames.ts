@@ -47,7 +47,7 @@ export type Frame = {
 
 /** Largest payload of a frame that we accept; the default of HTTP/2. */
 export const frameBytesMax = 16_384;
-export const frameHeaderBytes = 9;
+const frameHeaderBytes = 9;
 
 export const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
