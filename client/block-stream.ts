@@ -2,14 +2,14 @@
  * Follows the chain over `/blocks/stream` or `/headers/stream`. When a stream ends, stalls or fails, it continues with
  * the next block at another orderer, or at the same one after a pause.
  */
-import type { HeaderJson } from '../api/formats/json-types.ts';
+import type { ChainJson, HeaderJson } from '../api/formats/json-types.ts';
 import type { KnownBlock } from '../api/formats/positions.ts';
+import { sleep } from '../base/waits.ts';
 import { LastBlock } from './abandoned-blocks.ts';
 import { type BlockName, encodeBlockName, isBlockNumber } from './arguments.ts';
 import { readEvents } from './event-reader.ts';
-import { isBlockElsewhere, watchPace } from './lag-check.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
-import { type Fetch, ResponseError, request } from './request.ts';
+import { type Fetch, fetchSmallJson, ResponseError, request } from './request.ts';
 import { StreamAttempts } from './stream-attempts.ts';
 import { type LagCheck, type StreamTimeouts, StreamWatch } from './stream-watch.ts';
 
@@ -195,4 +195,61 @@ function parseHeader(data: string): HeaderJson {
   const header = JSON.parse(data) as HeaderJson | null;
   if (typeof header?.number === 'string') return header;
   throw new ResponseError('an event has no block number');
+}
+
+/**
+ * Detects an orderer that lags behind or is partitioned. True if another orderer has the block, and still is the only
+ * one after a moment. The first other one that responds decides. False if the signal aborts.
+ */
+async function isBlockElsewhere(
+  ranking: OrdererRanking,
+  fetch: Fetch,
+  orderer: string,
+  block: number | Date | 'oldest',
+  signal: AbortSignal,
+): Promise<boolean> {
+  const chain = await askAnother(ranking, fetch, orderer, signal);
+  if (chain === undefined || !hasBlock(chain, block)) return false;
+  await sleep(ranking.shortSilenceMs, signal);
+  return !signal.aborted;
+}
+
+/**
+ * Notices an orderer that sends each block of a stream just before the timeout. Call the result after each block, with
+ * the time that the client has waited for it. Whenever these times add up to twice the time of silence, another
+ * orderer is asked for its height. The result is true if the stream has not reached that height by the next time.
+ */
+function watchPace(ranking: OrdererRanking, fetch: Fetch, orderer: string) {
+  let [waitedMs, offeredHeight] = [0, 0];
+  return (height: number, waitMs: number): boolean => {
+    waitedMs += waitMs;
+    if (waitedMs < 2 * ranking.defaultSilenceMs) return false;
+    if (height < offeredHeight) return true;
+    waitedMs = 0;
+    void askAnother(ranking, fetch, orderer).then((chain) => {
+      offeredHeight = Number(chain?.height ?? 0);
+    });
+    return false;
+  };
+}
+
+async function askAnother(
+  ranking: OrdererRanking,
+  fetch: Fetch,
+  orderer: string,
+  signal?: AbortSignal,
+): Promise<ChainJson | undefined> {
+  const others = ranking.orderers.filter((other) => other !== orderer);
+  while (others.length > 0 && !signal?.aborted) {
+    const [other] = others.splice(Math.floor(Math.random() * others.length), 1);
+    const options = { fetch, timeoutMs: ranking.defaultSilenceMs, signal };
+    const chain = await fetchSmallJson<ChainJson>(`${other}/chain`, options).catch(() => undefined);
+    if (isBlockNumber(chain?.height) && typeof (chain?.time ?? '') === 'string') return chain;
+  }
+  return undefined;
+}
+
+function hasBlock({ height, time }: ChainJson, block: number | Date | 'oldest'): boolean {
+  if (block instanceof Date) return Date.parse(time ?? '') >= block.getTime();
+  return Number(height) > (block === 'oldest' ? 0 : block);
 }

@@ -1,15 +1,25 @@
 /** Everything around a page: search, the state of the connection, notices, and the curl lines. */
-import { card, command, frame, icon, searchInput, type Tone } from '../api/pages/layout.ts';
-import { type Child, element, h, makeVisible } from '../api/pages/markup.ts';
-import { getToken, hasCode } from './api.ts';
+import { card, command, frame, icon, notice, searchInput, type Tone } from '../api/pages/layout.ts';
+import { type Child, element, h, link, makeVisible, prose } from '../api/pages/markup.ts';
+import { messageOf } from '../base/attempt.ts';
+import {
+  baseUrl,
+  getToken,
+  hasCode,
+  networkCommand,
+  ordererUrl,
+  RequestError,
+  rateLimit,
+  unreachable,
+} from './api.ts';
 import { onSubmitted } from './dom.ts';
+import { formatClock } from './format.ts';
 import type { Monitor, Status } from './monitor.ts';
-import { drawNotices } from './notices.ts';
 import type { Ordering } from './ordering.ts';
 import { drawError, noChannelCodes, type Page, signInCodes } from './page.ts';
 import { drawChannels } from './pages/channels.ts';
 import { searchUrl } from './pages/search.ts';
-import { drawSignIn } from './parts/sign-in.ts';
+import { findWarnings } from './parts/host.ts';
 
 export type Shell = {
   readonly page: Page;
@@ -125,3 +135,111 @@ const orderingStates: Readonly<Record<Ordering['kind'], readonly [Tone, string]>
   stopped: ['bad', 'Stopped'],
   unknown: ['plain', 'Following'],
 };
+
+/** The time for which every page shows a new view. */
+const newViewNoticeMs = 30_000;
+
+/**
+ * The notices above every page. They are in a live region: a screen reader announces each one when it appears or
+ * changes. `failure`: why the last poll failed.
+ */
+function drawNotices(page: Page, monitor: Monitor, failure: unknown): Child {
+  if (hasCode(failure, ...signInCodes)) return undefined;
+  // An orderer without a default channel shows the list of its channels, which is no failure.
+  if (hasCode(failure, 'no-such-channel') && baseUrl.href === ordererUrl.href) return undefined;
+  const { status, updatedAtMs } = monitor;
+  const details = page.section !== 'orderers' && [' ', link('#/orderers', 'See the orderers')];
+  const age = status && ` The page shows the state of ${formatClock(updatedAtMs)} UTC.`;
+  const failureTitle = failure instanceof RequestError ? failure.title : 'Unexpected response';
+  return [
+    failure !== undefined &&
+      notice(
+        'bad',
+        `${failureTitle}.`,
+        prose(messageOf(failure)),
+        age,
+        hasCode(failure, unreachable) && ' Trying again …',
+      ),
+    drawOrdering(monitor, details),
+    performance.now() < rateLimit.shownUntilMs &&
+      notice(
+        'warning',
+        'Rate limit reached.',
+        'The page waits as the orderer asks, and is updated less often.',
+      ),
+    status?.chain?.catchingUp === true &&
+      status.ordering.kind !== 'stopped' &&
+      notice('warning', 'This orderer is catching up.', 'Other orderers have newer blocks.'),
+    status &&
+      findWarnings(status.cluster).map(({ tone, title, text }) => notice(tone, title, prose(text))),
+  ];
+}
+
+function drawOrdering({ status, changes, updatedAtMs }: Monitor, details: Child): Child {
+  if (status === undefined) return undefined;
+  const { ordering, chain } = status;
+  if (ordering.kind === 'stopped') {
+    return h(
+      'div.notice.bad.stopped',
+      h('strong', `Ordering has stopped${ordering.isLocal ? ' at this orderer' : ''}`),
+      h('p', prose(ordering.cause)),
+      h('p', prose(ordering.remedy), details),
+    );
+  }
+  if (ordering.kind === 'changing')
+    return notice(
+      'warning',
+      'View change under way.',
+      'The orderers replace the primary.',
+      details,
+    );
+  if (ordering.kind === 'not-ready' && chain.catchingUp !== true)
+    return notice('warning', 'This orderer is not ready.', prose(ordering.cause), details);
+  const newView = changes.find(({ isNewView }) => isNewView);
+  const isRecent = newView !== undefined && updatedAtMs - newView.timeMs < newViewNoticeMs;
+  return isRecent && notice('accent', 'View change.', newView.text, details);
+}
+
+/** The form for a bearer token, shown if the orderer requires the role `reader`. */
+function drawSignIn(problem: RequestError, onToken: (token: string) => void): Child {
+  const onsubmit = onSubmitted((text) => onToken(text.trim().replace(/^bearer +/i, '')));
+  const isLoopback = /^(localhost|.*\.localhost|127\.[\d.]+|\[::1\])$/.test(location.hostname);
+  const isRejected = getToken() !== undefined || problem.code === 'not-a-reader';
+  return element(
+    'form.sign-in',
+    { onsubmit },
+    card(
+      'This orderer needs a token',
+      undefined,
+      isRejected
+        ? element('p.notice.bad', { role: 'alert' }, prose(problem.message))
+        : h('p.note', prose(problem.message)),
+      element('label', { for: 'token' }, 'Token'),
+      h(
+        'div.field',
+        element('input', {
+          id: 'token',
+          type: 'password',
+          required: true,
+          // Other characters cannot be sent in a header.
+          pattern: '\\s*[ -~]+\\s*',
+          autocomplete: 'off',
+          'aria-describedby': 'token-help',
+        }),
+        element('button.primary', { type: 'submit' }, 'Sign in'),
+      ),
+      element(
+        'p.note',
+        { id: 'token-help' },
+        'This tab keeps it until you sign out or close the tab. An operator creates one with:',
+      ),
+      command(`${networkCommand} clients add viewer --role reader`),
+      location.protocol === 'http:' &&
+        !isLoopback &&
+        h(
+          'p.notice.warning',
+          'This connection is not encrypted: the token can be read on its way.',
+        ),
+    ),
+  );
+}

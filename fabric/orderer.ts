@@ -1,6 +1,7 @@
 /** Connects the settings, the channels and the servers of an orderer. `main.ts` runs it as a process. */
 import type { AddressInfo, Server } from 'node:net';
 import { hostname } from 'node:os';
+import { gauge } from '../base/metrics/metric.ts';
 import { fastestCrypto } from '../ledger/crypto/sodium.ts';
 import { buildApiServer, createRandomServerKeys } from '../orderer/host/api-server.ts';
 import { Host } from '../orderer/host/host.ts';
@@ -19,9 +20,8 @@ import { GrpcServer } from './grpc/server.ts';
 import { Token } from './hsm/token.ts';
 import { fabricMetrics } from './operations/channel-metrics.ts';
 import type { LogLevels } from './operations/log-levels.ts';
-import { addCollectionCount, addVersionMetric } from './operations/process-metrics.ts';
 import { createFabricOperations } from './operations/routes.ts';
-import { startStatsd } from './operations/statsd.ts';
+import { addCollectionCount, startStatsd } from './operations/statsd.ts';
 import type { Version } from './operations/version.ts';
 import { createParticipationServer } from './participation/participation-server.ts';
 import type { OrdererSettings } from './settings/orderer-settings.ts';
@@ -100,7 +100,8 @@ async function open(
     metrics,
     log,
   });
-  addVersionMetric(metrics, version);
+  const versions = [{ labels: { version: version.version }, value: 1 }];
+  metrics.add(() => [gauge('fabric_version', 'The active version.', versions)]);
   /** Set when all servers listen. */
   let serving: OrdererChannels | undefined;
   let listResuming = (): readonly Channel[] => [];

@@ -5,27 +5,30 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { cp, mkdir, rm, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { diskFolder } from '../../base/io/disk.ts';
 import { ShortWriteError } from '../../base/io/urgent-writes.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
+import { fastestCrypto as crypto, fastestSigner } from '../../ledger/crypto/sodium.ts';
+import { fromUtf8 } from '../../ledger/protobuf.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import { lockLedger } from '../../ledger/store/ledger-lock.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import type { Store } from '../../ledger/store-interface.ts';
+import { earlierKeyFileOf, findSigner, keyFilesOf } from '../../orderer/files/identity.ts';
 import { writeSummaryFile } from '../../orderer/pruning/summary-file.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { pidFileIn } from '../machine/launch.ts';
+import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { findRunningPid } from '../machine/processes.ts';
 import { unfinishedPrefix } from '../machine/unfinished-command.ts';
 import { channelFile } from '../network/home.ts';
 import { Progress } from '../terminal/progress.ts';
-import type { ArchiveReader, ChannelEntry, Contents } from './archive.ts';
+import type { ArchiveReader, ChannelEntry, Contents, FileEntry } from './archive.ts';
 import { checkChain } from './chain-check.ts';
 import { restoreKeptKeys } from './kept-keys.ts';
-import { restoreListedKey } from './listed-key.ts';
 import { LogCheck, restoreLogStart } from './log-start.ts';
 import { planReplacement, type Replacement, replaceLedger } from './replace-ledger.ts';
 import { findWritingStage, writeMissingFiles } from './small-files.ts';
@@ -256,4 +259,34 @@ async function buildLedger(
   await restoreLogStart(folder, channel);
   if (summary !== undefined) await writeSummaryFile(home, summary);
   return { gaps, config };
+}
+
+/**
+ * Gives a REST orderer the key that the restored chain lists for it, if it has got another one since the backup. It
+ * needs both, because a restore cannot know how the chain goes on: the other orderers may still have the block with the
+ * new key, or a restart may give that block up.
+ *
+ * Returns the path of the file that it has written, if any. `configs`: the newest one of each restored channel.
+ */
+async function restoreListedKey(
+  files: readonly (FileEntry & { readonly bytes: Uint8Array })[],
+  configs: readonly ChannelConfig[],
+  { kind, home }: RestoreTarget,
+): Promise<string[]> {
+  const settings = kind === 'rest' ? attempt(() => readFolderConfig(home)) : undefined;
+  // A key in another folder is provided by the platform.
+  if (settings === undefined || dirname(settings.key) !== home) return [];
+  const { id, key } = settings;
+  const lacking = configs
+    .flatMap(({ consenters }) => consenters.filter((member) => member.id === id))
+    .filter((member) => attempt(() => findSigner(key, member)) === undefined)
+    .map(({ identity }) => identity.trim());
+  const saved = files
+    .filter(({ path }) => keyFilesOf(basename(key)).includes(basename(path)))
+    .map(({ bytes }) => fromUtf8(bytes))
+    .find((pem) => attempt(() => lacking.includes(fastestSigner(pem).publicKeyPem.trim())));
+  if (saved === undefined) return [];
+  const file = existsSync(key) ? earlierKeyFileOf(key) : key;
+  await writeDurably(file, saved, { mode: 0o600 });
+  return [file];
 }

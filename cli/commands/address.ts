@@ -4,13 +4,23 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure } from '../../base/failure.ts';
+import { type Addresses, addressesError } from '../../ledger/config/addresses.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
-import { administer, surveyNetwork } from '../channel/administration.ts';
+import {
+  accessTo,
+  administer,
+  findEndpoints,
+  type Survey,
+  surveyNetwork,
+} from '../channel/administration.ts';
+import { changeConfig } from '../channel/config-change.ts';
+import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
 import { recordAddresses, setAddresses } from '../members/addresses.ts';
-import { publishAddresses } from '../members/publish-addresses.ts';
+import { mostFrequent } from '../members/remote-settings.ts';
 import { findNetwork, networkHome, openNetwork } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
+import { restRemedy } from '../network/recommended-settings.ts';
 import { exampleHelp, parseOrdererId } from '../terminal/output.ts';
 import { changeCommand } from './change-command.ts';
 
@@ -59,4 +69,35 @@ export const publishCommand = changeCommand('publish')
 function findFolders(): string[] {
   const installed = findNetwork(networkHome()) ? [] : findInstalledFolders(networkHome());
   return installed.length > 0 ? installed : listOrdererFolders(openNetwork(networkHome()).home);
+}
+
+/**
+ * Lists in the chain the addresses that the orderers use for each other, so that the orderer of another party finds
+ * them. Those that a config has already stay as they are.
+ */
+async function publishAddresses(survey: Survey): Promise<void> {
+  const endpoints = findEndpoints(survey);
+  const transports = mostFrequent(survey.installations.map(({ addresses }) => addresses));
+  const addressesOf = (id: number): Addresses => {
+    const addresses = { api: endpoints[id] ?? '', transport: transports[id] ?? '' };
+    const error = addressesError(addresses);
+    if (error === undefined) return addresses;
+    throw new Failure(
+      'configuration',
+      `The orderers report no usable addresses of orderer ${id}: ${error}. They must not use shared memory, and this command needs the role operator.`,
+    );
+  };
+  for (const name of [...(await fetchFurtherChannels(survey)), undefined])
+    await changeConfig(accessTo(survey, name), ({ consenters, settings }) => {
+      if (!settings.hardened)
+        throw new Failure(
+          'failed',
+          `Only a hardened channel lists addresses. Run ${restRemedy(name)} first.`,
+        );
+      const listed = consenters.map((each) => ({
+        ...each,
+        addresses: each.addresses ?? addressesOf(each.id),
+      }));
+      return consenters.every(({ addresses }) => addresses) ? undefined : { consenters: listed };
+    });
 }

@@ -3,11 +3,11 @@
  * networks and Fabric's, on this machine and on others. Each step does nothing if it was done before,
  * so that an interrupted command is finished by running it again.
  */
-import { existsSync, renameSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, readFileSync, realpathSync, renameSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { requestFailure } from '../client/connection.ts';
-import { isMountPoint } from '../machine/mount-point.ts';
 import { type OrdererState, waitForState } from '../supervisor/orderer-state.ts';
 import { fileFailure } from '../terminal/file-errors.ts';
 import { findOtherChain, type MemberChain, type Tip } from './same-chain.ts';
@@ -133,6 +133,20 @@ export function requireRenamable(folder: string): void {
     'configuration',
     `${folder} is a mount point, so it cannot be renamed to ${folder}.old. Stop its orderer, unmount the folder, and run the command again. A volume for orderers belongs at ${dirname(folder)}.`,
   );
+}
+
+/** The kernel writes spaces, tabs, line breaks and backslashes in a path as three octal digits. */
+const unescapePath = (path: string): string =>
+  path.replace(/\\([0-7]{3})/g, (_, digits) => String.fromCharCode(Number.parseInt(digits, 8)));
+
+/**
+ * False for a symbolic link to a mount point, and where `/proc` is missing. Device numbers would miss a bind mount
+ * within one file system.
+ */
+function isMountPoint(folder: string): boolean {
+  const path = attempt(() => join(realpathSync(dirname(folder)), basename(folder)));
+  const mounts = attempt(() => readFileSync('/proc/self/mounts', 'utf8')) ?? '';
+  return mounts.split('\n').some((line) => unescapePath(line.split(' ')[1] ?? '') === path);
 }
 
 /**

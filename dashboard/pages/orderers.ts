@@ -2,17 +2,16 @@
 
 import type { CheckJson, HealthJson } from '../../api/formats/json-types.ts';
 import { badge, button, type Column, card, table } from '../../api/pages/layout.ts';
-import { type Child, h, prose } from '../../api/pages/markup.ts';
+import { type Child, h, link, prose } from '../../api/pages/markup.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import { curlLine, getJson } from '../api.ts';
 import { saveFile } from '../dom.ts';
-import { formatClock } from '../format.ts';
+import { formatClock, formatCount, shorten } from '../format.ts';
 import type { Governance } from '../ledger/trusted-configs.ts';
 import { loadLedger } from '../load-ledger.ts';
 import type { Change, Status } from '../monitor.ts';
 import { Loaded, type Page, type PageContext } from '../page.ts';
 import { drawFaultModel, faultModelName } from '../parts/fault-model.ts';
-import { drawHistory, drawMembers } from '../parts/governance.ts';
 import { drawHost } from '../parts/host.ts';
 import { drawMember, drawTolerance } from '../parts/member.ts';
 import { readTrust } from '../parts/verification.ts';
@@ -149,3 +148,44 @@ function drawEvidence(items: readonly Evidence[], governance: Governance | undef
     button('Download evidence', onclick),
   ];
 }
+
+const memberColumns: readonly Column<Governance['members'][number]>[] = [
+  ['Member', ({ name }) => name],
+  ['Orderer', ({ orderer }) => orderer],
+  ['Address', ({ address }) => address],
+  ['Key', ({ key }) => h('code', shorten(key)), '.wide'],
+];
+
+/** The members of a consortium. */
+const drawMembers = ({ members, quorum }: Governance): Child =>
+  members.length > 0 &&
+  card(
+    'Members',
+    h('span.note', `${quorum} of ${members.length} decide`),
+    table('Members', memberColumns, members),
+  );
+
+const historyColumns: readonly Column<Governance['history'][number]>[] = [
+  ['Block', ({ block }) => link(`#/blocks/${block}`, formatCount(block))],
+  [
+    'Change',
+    ({ summary, changes }) =>
+      h(
+        'div.sentences',
+        summary,
+        changes.map((line) => h('p.note', line)),
+      ),
+  ],
+  ['Date', ({ timeMs }) => timeMs > 0 && new Date(timeMs).toJSON()?.slice(0, 10), '.wide'],
+];
+
+/** The changes of the config, with who approved each. */
+const drawHistory = ({ history, isPasted }: Governance): Child => [
+  table('History', historyColumns, history),
+  h(
+    'p.note',
+    prose(
+      `The signatures were verified from ${isPasted ? 'what you pasted on the page of a block' : 'the block 0 of this orderer'}. \`verbatim status --history\` asks all orderers, and lists all changes.`,
+    ),
+  ),
+];

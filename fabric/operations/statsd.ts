@@ -1,6 +1,7 @@
 /** Sends the metrics to a statsd server at regular intervals. */
 
-import type { Labels } from '../../base/metrics/metric.ts';
+import { PerformanceObserver } from 'node:perf_hooks';
+import { gauge, type Labels } from '../../base/metrics/metric.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { StatsdSettings } from '../settings/statsd-settings.ts';
@@ -131,4 +132,18 @@ export class StatsdReporter {
       },
     };
   }
+}
+
+/**
+ * Fabric's orderers send this metric to statsd servers only, and dashboards show it. Returns the function
+ * that ends the counting.
+ */
+export function addCollectionCount(metrics: MetricRegistry): () => void {
+  let count = 0;
+  const observer = new PerformanceObserver((list) => {
+    count += list.getEntries().length;
+  });
+  observer.observe({ entryTypes: ['gc'] });
+  metrics.add(() => [gauge('go_mem_gc_completed_count', 'Completed garbage collections.', count)]);
+  return () => observer.disconnect();
 }

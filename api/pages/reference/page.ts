@@ -48,7 +48,7 @@ export function writeReference(
   return writePage(assets, { title: `API reference · ${info.title}`, root: './', body });
 }
 
-/** `dashboard/reference-filter.ts` serves the filter. */
+/** `dashboard/boot.ts` serves the filter. */
 function drawContents(): Child {
   const titles = ['Routes', 'Security', 'Schemas', 'Problems'];
   return h(

@@ -1,5 +1,14 @@
 /** Routes of the transparency log: the proof of a transaction, the policy, and the resources of c2sp.org/tlog-tiles. */
+
+import { attempt } from '../../../base/attempt.ts';
+import type { Crypto } from '../../../ledger/crypto-interface.ts';
 import { empty } from '../../../ledger/protobuf.ts';
+import {
+  configsUpTo,
+  readAnchor,
+  type VerifiedConfig,
+  verifyConfig,
+} from '../../../ledger/verify/anchor.ts';
 import { formatPolicy, proofsOffCause } from '../../../proofs/chain-policy.ts';
 import { isRefusal, type Refusal } from '../../../proofs/log-reads.ts';
 import { formatProof } from '../../../proofs/proof.ts';
@@ -9,11 +18,11 @@ import { isProblem, type Problem, problem } from '../../http/errors.ts';
 import { octetStreamType, textType } from '../../http/media-types.ts';
 import { type HttpResponse, httpResponse, noCache, noStore } from '../../http/responses.ts';
 import { confirmNewestBlocks } from '../../waits.ts';
+import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
 import { unconfirmedProblem } from '../read-waits.ts';
 import { responses } from '../schemas/operations.ts';
 import { enumParameter, named, parameter, query, uint64Text } from '../schemas/parameters.ts';
-import { readVerifiedConfigs } from '../verified-configs.ts';
 import { findCertified, idParams } from './transactions.ts';
 
 const problemCodes = {
@@ -128,3 +137,42 @@ export async function proofRoutes(app: App): Promise<void> {
     },
   });
 }
+
+/** Other requests are served between two pages. */
+const pageBytes = 32 << 10;
+
+const newestConfigs = new WeakMap<ChannelContext, VerifiedConfig>();
+
+/**
+ * The configs from block 0 to the one in force, as a client verifies them, which also tells who has signed each restart.
+ * They are read when the policy is first asked for, and each is verified once. Empty for a channel of Fabric, which has no log.
+ */
+async function readVerifiedConfigs(
+  crypto: Crypto,
+  channel: ChannelContext,
+): Promise<VerifiedConfig[] | Problem> {
+  if (!newestConfigs.has(channel)) {
+    const block = await channel.blockCache.read(0);
+    if (isProblem(block)) return block;
+    const genesis = attempt(() => readAnchor(crypto, Uint8Array.from(block.bytes)).config);
+    if (genesis?.kind !== 'verbatim') return [];
+    if (!newestConfigs.has(channel)) newestConfigs.set(channel, genesis);
+  }
+  for (const { lastConfigBlock } = channel.port.chain(); ; ) {
+    let config = newestConfigs.get(channel)!;
+    if (config.block >= lastConfigBlock) return configsUpTo(config);
+    const page = await channel.port.configBlocks(config.block, pageBytes);
+    // Another request has verified this page meanwhile.
+    if (newestConfigs.get(channel) !== config) continue;
+    if (page.length === 0) return unreadable(config, 'it is damaged or not read yet');
+    for (const bytes of page) {
+      const next = verifyConfig(crypto, config, Uint8Array.from(bytes));
+      if (typeof next === 'string') return unreadable(config, next);
+      config = next;
+      newestConfigs.set(channel, config);
+    }
+  }
+}
+
+const unreadable = ({ block }: VerifiedConfig, why: string): Problem =>
+  problem('log-unavailable', `This orderer lacks the config after that of block ${block}: ${why}.`);

@@ -4,7 +4,16 @@ import { strict as assert } from 'node:assert';
 import type { Crypto } from '../../../ledger/crypto-interface.ts';
 import { unknownIndex } from '../../../ledger/types.ts';
 import { makeReceipt } from '../../../ledger/verify/receipt.ts';
-import { binary, digest } from '../../formats/json-schema.ts';
+import {
+  creatorsOf,
+  defaultMspId,
+  headerKeyPattern,
+  headerKeyRule,
+  normalisePem,
+  ordererNonceOf,
+  writerNonceOf,
+} from '../../formats/idempotency-keys.ts';
+import { binary, digest, text, type ValuesOf } from '../../formats/json-schema.ts';
 import type { TransactionJson } from '../../formats/json-types.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
@@ -15,16 +24,16 @@ import {
   noCache,
   noStore,
 } from '../../http/responses.ts';
-import type { TransactionStatus } from '../../port.ts';
+import type { ChannelPort, TransactionStatus } from '../../port.ts';
 import type { ParsedBlock } from '../block-cache.ts';
 import { placeIn, placeJson } from '../block-head.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import { readConfigBlocksBelow } from '../config-blocks.ts';
 import type { App } from '../context.ts';
-import { findByKey, keyParameters } from '../key-look-up.ts';
 import { responses, returnsJson } from '../schemas/operations.ts';
-import { named, query } from '../schemas/parameters.ts';
+import { integerParameter, named, parameter, query } from '../schemas/parameters.ts';
 import { schemaRef } from '../schemas.ts';
+import { hex } from '../text.ts';
 import {
   contentAt,
   type Decoding,
@@ -193,4 +202,59 @@ function decodedResponse(
     ...content,
   };
   return httpResponse(jsonType, withData(body, decoded.json), noCache);
+}
+
+const numberMax = Number.MAX_SAFE_INTEGER;
+
+const keyParameters = {
+  key: parameter('The idempotency key. Required', text, undefined),
+  index: integerParameter('Position of the item in its list, or of the file', 0, numberMax, 0),
+  client: parameter(
+    'For data that an orderer has signed: the name of the client that sent it, which is empty without credentials. Default: the sender of this request',
+    text,
+    undefined,
+  ),
+  identity: parameter(
+    'For data that a writer has signed: its public key or certificate, in PEM',
+    text,
+    undefined,
+  ),
+  mspId: parameter(`With \`identity\`: its MSP id. Default: \`${defaultMspId}\``, text, undefined),
+  line: integerParameter('With `identity`: the line of `verbatim submit --lines`', 0, numberMax, 0),
+};
+
+type KeyQuery = ValuesOf<typeof keyParameters>;
+
+/** `client`: the name to which the key belongs, if an orderer has signed for a client with credentials. */
+type Found = { readonly id: string; readonly client?: string };
+
+/**
+ * Finds the transaction of an idempotency key, whether an orderer or a writer has signed it. Undefined if this orderer
+ * has no such transaction. `sender`: the name of the client of this request.
+ */
+async function findByKey(
+  { sha256 }: Crypto,
+  port: ChannelPort,
+  sender: string | undefined,
+  { key, index, client, identity, mspId, line }: KeyQuery,
+): Promise<Found | Problem | undefined> {
+  if (!key) return schemaProblem('key', 'is required');
+  if (identity === undefined) {
+    if (mspId !== undefined || line > 0)
+      return schemaProblem(line > 0 ? 'line' : 'mspId', 'requires `identity`');
+    if (!headerKeyPattern.test(key))
+      return schemaProblem('key', `must be ${headerKeyRule}; write + as %2B`);
+    const name = (client ?? sender) || undefined;
+    const signed = await port.findSignedForClient(ordererNonceOf(sha256, name, key, index));
+    return signed && { id: signed.id, ...(name && { client: name }) };
+  }
+  if (client !== undefined) return schemaProblem('client', 'does not apply with `identity`');
+  if (normalisePem(identity) === undefined)
+    return schemaProblem('identity', 'must be a public key or a certificate in PEM, URL-encoded');
+  const nonce = writerNonceOf(sha256, key, index, line);
+  for (const creator of creatorsOf(mspId ?? defaultMspId, identity)) {
+    const id = hex(sha256(nonce, creator));
+    if ((await port.transaction(id)) !== undefined) return { id };
+  }
+  return undefined;
 }

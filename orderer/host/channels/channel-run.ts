@@ -3,8 +3,11 @@
  * that calls `runChannel`. A `ChannelKind` supplies what differs between the channels of a REST
  * orderer (`../rest/channel-kind.ts`) and those of Fabric (`fabric/channels/channel-kind.ts`).
  */
+
+import { statfsSync } from 'node:fs';
 import type { MessagePort } from 'node:worker_threads';
 import type { ChannelPort, Check } from '../../../api/port.ts';
+import { attempt } from '../../../base/attempt.ts';
 import type { Metric } from '../../../base/metrics/metric.ts';
 import { version } from '../../../base/version.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
@@ -13,9 +16,10 @@ import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
 import { collectMetrics } from '../../api-adapter/prometheus-metrics.ts';
 import { readinessChecks } from '../../api-adapter/readiness-checks.ts';
 import { ReadinessMonitor } from '../../api-adapter/readiness-monitor.ts';
+import { FileError } from '../../files/stored-file.ts';
 import type { Log } from '../../observability/log.ts';
+import { describeError } from '../../observability/log-output.ts';
 import { smallestShareOf } from './channel-memory.ts';
-import { explainFullDisk } from './full-disk.ts';
 import {
   type ChannelConnections,
   type ChannelHost,
@@ -206,4 +210,30 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
   }
 
   return { close };
+}
+
+/** LevelDB's errors have no code of the system, so a disk with less free space counts as full, too. */
+const freeBytesMin = 4 << 20;
+
+/**
+ * Names a full disk as the cause for which a channel has stopped or does not open, and the way on. Returns `error`
+ * itself if the disk is not full. The result is no `FileError`: a supervisor is to start the orderer again, because
+ * that succeeds as soon as there is space.
+ */
+function explainFullDisk(error: Error, folder: string): Error {
+  if (error instanceof FileError || !(isOutOfSpace(error) || isFull(folder))) return error;
+  const remedy = 'enlarge it, or free 100 MB (docs/operations.md, "A full disk")';
+  return new Error(`${describeError(error)}. The disk or quota of ${folder} is full: ${remedy}`);
+}
+
+function isOutOfSpace(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  const { code, cause } = error as NodeJS.ErrnoException;
+  return code === 'ENOSPC' || code === 'EDQUOT' || isOutOfSpace(cause);
+}
+
+function isFull(folder: string): boolean {
+  const disk = attempt(() => statfsSync(folder));
+  // Some network file systems report no size at all.
+  return disk !== undefined && disk.blocks > 0 && disk.bavail * disk.bsize < freeBytesMin;
 }

@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { diskFolder } from '../../../base/io/disk.ts';
 import { budget } from '../../../base/limits/budget.ts';
 import { CounterClient } from '../../../counter/client.ts';
@@ -18,7 +19,7 @@ import { nativeHasher, referenceHasher } from '../../../proofs/log/tree-hasher.t
 import { readStoredFile } from '../../files/stored-file.ts';
 import type { Log } from '../../observability/log.ts';
 import { Metrics } from '../../observability/metrics.ts';
-import { Pruner } from '../../pruning/pruner.ts';
+import { Pruner, type PruningResult } from '../../pruning/pruner.ts';
 import type { Environment } from '../../reconfiguration/environment.ts';
 import { EpochManager } from '../../reconfiguration/epoch-manager.ts';
 import { BufferPool } from '../../runtime/buffer-pool.ts';
@@ -32,7 +33,6 @@ import { sharedBlockVerifier } from '../../verification/block-verifier-pool.ts';
 import { SignatureVerifierPool } from '../../verification/signature-verifier-pool.ts';
 import { genesisFile } from './channel-folders.ts';
 import { fittingPoolBytes } from './channel-memory.ts';
-import { startPruning } from './channel-pruning.ts';
 import { openStorage, type StorageHost, type StorageSettings } from './open-storage.ts';
 
 /** The settings of an orderer that concern a channel. */
@@ -219,4 +219,39 @@ function selectBulk(log: Log): BulkOperations {
     why: bulk,
   });
   return referenceBulk;
+}
+
+const pruningIntervalMs = 1_000;
+
+/**
+ * Runs the pruner of a channel, one call at a time: each second for the age of its blocks, and on request
+ * for the limit of the disk, which all channels share (`../rest/disk-limit.ts`). `keepDays`: 0 is no limit.
+ */
+function startPruning(pruner: Pruner, keepDays: number, log: Log) {
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  let lastCall: Promise<unknown> = Promise.resolve();
+
+  function callInTurn(prune: () => Promise<PruningResult>): Promise<PruningResult> {
+    const call = lastCall.then(prune);
+    lastCall = call.catch(() => {});
+    return call;
+  }
+
+  async function keepPruningByAge(): Promise<void> {
+    while (!signal.aborted) {
+      await callInTurn(() => pruner.prune({ ageMs: keepDays * 86_400_000 })).catch(
+        ({ message: why }: Error) => {
+          if (!signal.aborted) log({ level: 'error', message: 'pruning failed', why });
+        },
+      );
+      await sleep(pruningIntervalMs, undefined, { signal }).catch(() => {});
+    }
+  }
+
+  if (keepDays > 0) void keepPruningByAge();
+  return {
+    pruneOldest: (bytes: number) => callInTurn(() => pruner.pruneOldest(bytes)),
+    stop: () => stopping.abort(),
+  };
 }
