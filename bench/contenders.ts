@@ -3,10 +3,9 @@ import { setDataModule } from './coordination/set-data.ts';
 import { findZooKeeper, startZooKeeper } from './coordination/zookeeper.ts';
 import { putsModule } from './etcd/puts.ts';
 import { findEtcd, startEtcd } from './etcd/servers.ts';
-import type { Contender } from './harness/contest.ts';
-import { planRequests, type Turn } from './harness/request-load.ts';
+import type { Service } from './harness/contest.ts';
+import { planRequests } from './harness/request-load.ts';
 import type { RunningService } from './harness/servers.ts';
-import type { Service } from './harness/services.ts';
 import type { ContenderOptions, VariantOptions } from './options.ts';
 import { type Build, findBuild, hasFaultModels } from './rest/build.ts';
 import type { Run as RestRun } from './rest/conditions.ts';
@@ -19,7 +18,7 @@ export type Run = RestRun & BenchNetworkOptions & { readonly fault: Fault };
 type NamedRun = { readonly name: string; readonly run: Run };
 
 /** Our orderers come first. Throws a Failure before anything has started if an option is wrong. */
-export async function findContenders(run: Run, options: ContenderOptions): Promise<Contender[]> {
+export async function findContenders(run: Run, options: ContenderOptions): Promise<Service[]> {
   const { beside = [], compare, compareEtcd, compareZookeeper } = options;
   /** Unless the number of orderers is given, it follows the fault model. */
   const vary = (settings: Partial<VariantOptions>): Run => {
@@ -56,13 +55,13 @@ export async function findContenders(run: Run, options: ContenderOptions): Promi
 }
 
 /** Runs that differ only in `wait` share a network. */
-function orderers(runs: readonly NamedRun[], build?: Build): Contender[] {
-  const services = new Map<string, Service>();
+function orderers(runs: readonly NamedRun[], build?: Build): Service[] {
+  const starts = new Map<string, Service['start']>();
   return runs.map(({ name, run }) => {
     const network = JSON.stringify({ ...run, wait: undefined });
-    const service = services.get(network) ?? { name, start: () => startOrderers(run, build) };
-    services.set(network, service);
-    return { name, service, turn: { clients: run.connections, wait: run.wait } };
+    const start = starts.get(network) ?? (() => startOrderers(run, build));
+    starts.set(network, start);
+    return { name, start, variant: { wait: run.wait } };
   });
 }
 
@@ -81,16 +80,10 @@ function servers(
   { name, run }: NamedRun,
   startServers: () => Promise<RunningService>,
   loadModule: string,
-): Contender {
+): Service {
   const start = async () => {
     const { ports, pids, close } = await startServers();
     return { pids, plans: planRequests(loadModule, run, ports), close };
   };
-  return { name, service: { name, start }, turn: { clients: run.connections } };
+  return { name, start };
 }
-
-/** The same contender under another load. */
-export const withTurn = (contender: Contender, turn: Turn): Contender => ({
-  ...contender,
-  turn: { ...contender.turn, ...turn },
-});

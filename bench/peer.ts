@@ -27,9 +27,9 @@ function parseClientCounts(text: string): number[] {
 
 async function measure({ fabricPrograms, clients, warmup, duration, rounds }: Options) {
   const programs = await findFabricPrograms('--fabric-programs', fabricPrograms);
-  const { measureThroughPeer, servicesWithPeer } = await import('./fabric/through-peer.ts');
+  const { measureThroughPeer } = await import('./fabric/through-peer.ts');
   const timing = { warmupSeconds: warmup, seconds: duration };
-  const loads = await measureThroughPeer(servicesWithPeer(programs), clients, timing, rounds);
+  const loads = await measureThroughPeer(programs, clients, timing, rounds);
   return { peer: programs.peer.version, rounds, loads };
 }
 

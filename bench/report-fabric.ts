@@ -49,15 +49,10 @@ export async function measureAsFabric(
 
 /** It has one long round in place of several, because each turn of Raft waits for some blocks of 2 s. */
 export async function measurePeer(programs: FabricPrograms, options: Options): Promise<Content> {
-  const { measureThroughPeer, servicesWithPeer } = await import('./fabric/through-peer.ts');
+  const { measureThroughPeer } = await import('./fabric/through-peer.ts');
   // A peer passes on few transactions, so the orderers need longer to compile their code.
   const timing = { warmupSeconds: 2 * options.warmup, seconds: options.rounds * options.duration };
-  const loads = await measureThroughPeer(
-    servicesWithPeer(programs),
-    defaultClientCounts,
-    timing,
-    1,
-  );
+  const loads = await measureThroughPeer(programs, defaultClientCounts, timing, 1);
   const rows = loads.flatMap(({ clients, results }) =>
     loadRows(describeClients(clients), results, (figures) => figures),
   );

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { apiUrl } from '../cli/network/home.ts';
 import { Client } from '../client/client.ts';
-import { findContenders, type Run, withTurn } from './contenders.ts';
-import { measureContest } from './harness/contest.ts';
+import { findContenders, type Run } from './contenders.ts';
+import { loadPart, measureContest, withServices } from './harness/contest.ts';
 import { Histogram } from './harness/histogram.ts';
 import type { Timing } from './harness/measure.ts';
 import { formatNumber } from './harness/report.ts';
@@ -24,12 +24,19 @@ const idleMs = 150;
 
 /** Each load has networks of its own, so that the compilation of another load's code does not count. */
 async function compareCpu(run: Run, turn: Turn, timing: Timing, rounds: number): Promise<number> {
-  const contenders = [
+  const services = [
     ...(await findContenders({ ...run, proofs: true }, {})),
     ...(await findContenders({ ...run, proofs: false }, {})),
-  ].map((each) => withTurn(each, turn));
-  const [on, off] = await measureContest(contenders, timing, rounds);
-  return on!.cpuMicrosPerTransaction / off!.cpuMicrosPerTransaction;
+  ];
+  const results = await withServices(services, (targets) =>
+    measureContest(
+      [loadPart(targets, 'proofs', turn, timing.seconds)],
+      rounds,
+      timing.warmupSeconds,
+    ),
+  );
+  const [on, off] = results.flat();
+  return on!.cpuMicros / off!.cpuMicros;
 }
 
 export async function measureProofs(run: Run, timing: Timing, rounds: number): Promise<Content> {

@@ -4,12 +4,10 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { findContenders, type Run } from './contenders.ts';
-import type { Contender } from './harness/contest.ts';
+import { loadPart, measureContest, type Service, withServices } from './harness/contest.ts';
 import { Histogram } from './harness/histogram.ts';
 import { formatNumber, formatRatio } from './harness/report.ts';
-import { measureInTurns } from './harness/rounds.ts';
 import { environmentWithout } from './harness/servers.ts';
-import { loadEntry, withServices } from './harness/services.ts';
 import type { ContenderOptions } from './options.ts';
 import { type Content, loadHeader, loadRows } from './report-rows.ts';
 import { ownBuild } from './rest/build.ts';
@@ -26,29 +24,23 @@ export async function measureColdStarts(
   others: ContenderOptions,
   { duration, rounds }: { readonly duration: number; readonly rounds: number },
 ): Promise<Content> {
-  const measureRows = async (label: string, load: Partial<Run>, seconds: number, times: number) => {
-    const contenders = await findContenders({ ...run, ...load }, others);
-    const entries = contenders.map((contender) => ({
-      name: contender.name,
-      measure: () => measureFirstLoad(contender, label, seconds),
-    }));
-    const results = await measureInTurns(entries, times);
-    const named = results.map((figures, index) => ({ ...figures, service: entries[index]!.name }));
-    return loadRows(label, named, (figures) => figures);
+  const measureRows = async (name: string, rate: number | null, seconds: number, times: number) => {
+    const contenders = await findContenders({ ...run, connections: 1, rate }, others);
+    const measure = (service: Service) =>
+      withServices([service], ([target]) =>
+        loadPart([target!], name, { clients: 1 }, seconds, 0).measure(target!),
+      );
+    const [results] = await measureContest([{ name, contenders, measure }], times);
+    return loadRows(name, results!, (figures) => figures);
   };
   const lightSeconds = lightDurations * duration;
   const lightLabel = `${lightRate} per second, in the first ${formatNumber(lightSeconds, 3)} s`;
   const rows = [
-    ...(await measureRows('one client, in the first second', { connections: 1 }, 1, rounds)),
-    ...(await measureRows(lightLabel, { connections: 1, rate: lightRate }, lightSeconds, 1)),
+    ...(await measureRows('one client, in the first second', null, 1, rounds)),
+    ...(await measureRows(lightLabel, lightRate, lightSeconds, 1)),
   ];
   return { header: loadHeader, rows };
 }
-
-const measureFirstLoad = ({ service, turn }: Contender, label: string, seconds: number) =>
-  withServices([service], ([target]) =>
-    loadEntry(target!, label, turn, { warmupSeconds: 0, seconds }, 0).measure(),
-  );
 
 /** The time of whole processes, beside that of Node with an empty program. */
 export async function measureCommands(run: Run, rounds: number): Promise<Content> {

@@ -1,12 +1,14 @@
 /** The tables of `verbatim bench report`. Each starts its own services, and closes them. */
 import { isFastPathDefault } from '../cli/network/fast-path.ts';
-import { findContenders, type Run, withTurn } from './contenders.ts';
-import { findServices } from './coordination/bench.ts';
+import { findContenders, type Run } from './contenders.ts';
+import {
+  type Service as CoordinationService,
+  findServices,
+  measureRounds,
+} from './coordination/bench.ts';
 import { nodeData } from './coordination/frames.ts';
-import type { Service } from './coordination/gateways.ts';
-import { measureRounds } from './coordination/turns.ts';
 import { findFabricProgram, findFabricPrograms } from './fabric/programs.ts';
-import { type Contender, type Figures, measureContest } from './harness/contest.ts';
+import { loadPart, measureContest, type Service, withServices } from './harness/contest.ts';
 import { formatNumber, formatRatio } from './harness/report.ts';
 import type { Turn } from './harness/request-load.ts';
 import { conditionsOf, type TimingOptions, type VariantOptions } from './options.ts';
@@ -110,42 +112,36 @@ export async function prepareTables(options: ReportOptions) {
 const oneClient: Turn = { clients: 1 };
 const lists: Turn = { clients: 32, perRequest: 100 };
 
-const singleLoads: readonly (readonly [label: string, turn: Turn])[] = [
-  ['one client', oneClient],
-  ['50 per second, at fixed times', { clients: 4, rate: 50 }],
-  ['16 clients', { clients: 16 }],
-  ['256 clients', { clients: 256 }],
-];
-
 async function measureDefault(
   run: Run,
-  contenders: readonly Contender[],
+  contenders: readonly Service[],
   options: ReportOptions,
 ): Promise<Content> {
-  const [unsigned] = await findContenders({ ...run, writers: 'anyone' }, {});
-  const entries = [
-    ...singleLoads.flatMap(([, turn]) => contenders.map((each) => withTurn(each, turn))),
-    withTurn(unsigned!, oneClient),
-    withTurn(contenders[0]!, lists),
-  ];
-  // This table has twice as many loads as the others.
-  const timing = { warmupSeconds: 2 * options.warmup, seconds: options.duration };
-  const results = await measureContest(entries, timing, options.rounds);
-  const resultsOf = (load: number) =>
-    results.slice(load * contenders.length, (load + 1) * contenders.length);
-  const read = (figures: Figures) => ({
-    ...figures,
-    perSecond: figures.transactionsPerSecond,
-    cpuMicros: figures.cpuMicrosPerTransaction,
+  const unsigned = await findContenders({ ...run, writers: 'anyone' }, {});
+  return withServices([...contenders, ...unsigned], async (targets) => {
+    const [compared, ours, oursUnsigned] = [
+      targets.slice(0, -1),
+      targets.slice(0, 1),
+      targets.slice(-1),
+    ];
+    const { duration } = options;
+    const parts = [
+      loadPart(compared, 'one client', oneClient, duration),
+      loadPart(compared, '50 per second, at fixed times', { clients: 4, rate: 50 }, duration),
+      loadPart(compared, '16 clients', { clients: 16 }, duration),
+      loadPart(compared, '256 clients', { clients: 256 }, duration),
+      loadPart(oursUnsigned, 'one client, `writers`: `anyone`', oneClient, duration),
+      loadPart(ours, `${lists.clients} clients with lists of ${lists.perRequest}`, lists, duration),
+    ];
+    // This table has twice as many loads as the others.
+    const results = await measureContest(parts, options.rounds, 2 * options.warmup);
+    const rows = parts.flatMap(({ name }, part) =>
+      loadRows(name, results[part]!, (figures) => figures),
+    );
+    const [ofLists] = results.at(-1)!;
+    const note = `With lists, the largest orderer used ${Math.round(ofLists!.residentMiB)} MiB of memory.`;
+    return { header: loadHeader, rows, note };
   });
-  const ofLists = results.at(-1)!;
-  const rows = [
-    ...singleLoads.flatMap(([label], load) => loadRows(label, resultsOf(load), read)),
-    ...loadRows(`${lists.clients} clients with lists of ${lists.perRequest}`, [ofLists], read),
-    ...loadRows('one client, `writers`: `anyone`', [results.at(-2)!], read),
-  ];
-  const note = `With lists, the largest orderer used ${Math.round(ofLists.residentMiB)} MiB of memory.`;
-  return { header: loadHeader, rows, note };
 }
 
 /** A variant that names a fault model also gets a time of failover. */
@@ -163,16 +159,18 @@ const variants: readonly (readonly [label: string, settings: Partial<VariantOpti
  * contest, some would pause for half a minute, after which an orderer is slow for a second.
  */
 async function compareVariant(base: Run, variant: Run, options: ReportOptions): Promise<string[]> {
-  const contenders = [...(await findContenders(base, {})), ...(await findContenders(variant, {}))];
-  const [baseOne, variantOne, baseLists, variantLists] = await measureContest(
-    [oneClient, lists].flatMap((turn) => contenders.map((each) => withTurn(each, turn))),
-    { warmupSeconds: options.warmup, seconds: options.duration },
-    options.rounds,
-  );
+  const services = [...(await findContenders(base, {})), ...(await findContenders(variant, {}))];
+  const results = await withServices(services, (targets) => {
+    const parts = [oneClient, lists].map((turn) =>
+      loadPart(targets, `${turn.clients} clients`, turn, options.duration),
+    );
+    return measureContest(parts, options.rounds, options.warmup);
+  });
+  const [baseOne, variantOne, baseLists, variantLists] = results.flat();
   return [
     formatRatio(variantOne!.p50Ms, baseOne!.p50Ms),
-    formatRatio(variantOne!.cpuMicrosPerTransaction, baseOne!.cpuMicrosPerTransaction),
-    formatRatio(variantLists!.transactionsPerSecond, baseLists!.transactionsPerSecond),
+    formatRatio(variantOne!.cpuMicros, baseOne!.cpuMicros),
+    formatRatio(variantLists!.perSecond, baseLists!.perSecond),
   ];
 }
 
@@ -209,14 +207,14 @@ async function measureFailoverMs(base: Run, times: number): Promise<number> {
 }
 
 async function measureCoordination(
-  services: readonly Service[],
+  services: readonly CoordinationService[],
   options: ReportOptions,
 ): Promise<Content> {
   const loads = ['writes', 'reads'] as const;
   // Lone writes are a further load.
   const timing = { warmupSeconds: options.warmup / (loads.length + 1), seconds: options.duration };
   const run = { ...timing, rounds: options.rounds, dataBytes: nodeData.length };
-  const results = await measureRounds(services, loads, run, {});
+  const results = await measureRounds(services, loads, run);
   const rows = [
     ...loadRows('`setData`, one client', results, ({ loneWrite }) => loneWrite),
     ...loadRows('`setData`, 64 clients', results, ({ writes }) => writes),

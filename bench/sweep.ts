@@ -4,9 +4,9 @@ import { dirname } from 'node:path';
 import { Option } from 'commander';
 import { Failure } from '../base/failure.ts';
 import { integerParser } from '../cli/terminal/output.ts';
-import { findContenders, withTurn } from './contenders.ts';
+import { type Figures, measureClients } from './comparison.ts';
+import { findContenders } from './contenders.ts';
 import { sizeOption } from './harness/common-options.ts';
-import { type Figures, measureContest } from './harness/contest.ts';
 import { drawPlot } from './harness/plot.ts';
 import { formatNumber, formatRatio, host, type Text } from './harness/report.ts';
 import { subcommand } from './harness/subcommand.ts';
@@ -42,20 +42,9 @@ async function measureSweep(options: SweepOptions) {
   if (plot !== undefined) requireWritableFolder(plot);
   const load = { envelopeBytes: options.size, perRequest: 1, rate: null, wait };
   const run = { ...conditionsOf(options), fault, ...load };
-  const contenders = await findContenders({ ...run, connections: clients.at(-1)! }, options);
-  // A round has all numbers of clients, so that a slow minute of the machine bends no curve.
-  const all = await measureContest(
-    clients.flatMap((count) => contenders.map((each) => withTurn(each, { clients: count }))),
-    { warmupSeconds: options.warmup, seconds },
-    rounds,
-  );
-  const results = contenders.map(({ name }, index) => ({
-    service: name,
-    firstSecond: all[index]!.firstSecond,
-    points: all
-      .filter((_, entry) => entry % contenders.length === index)
-      .map(({ service, firstSecond, ...point }) => point),
-  }));
+  const services = await findContenders({ ...run, connections: clients.at(-1)! }, options);
+  const timing = { warmupSeconds: options.warmup, seconds };
+  const results = await measureClients(services, clients, timing, rounds);
   return { mode: 'sweep', ...run, clients, seconds, rounds, results };
 }
 

@@ -10,7 +10,16 @@ import {
   sizeOption,
   writersOption,
 } from '../harness/common-options.ts';
-import type { LoadFigures } from '../harness/measure.ts';
+import {
+  joinParts,
+  leadInSecondsOf,
+  loadPart,
+  measureContest,
+  type Part,
+  type Target,
+  withServices,
+} from '../harness/contest.ts';
+import type { LoadFigures, Timing } from '../harness/measure.ts';
 import {
   compareServices,
   type Line,
@@ -22,11 +31,11 @@ import { rejectOtherOptions, subcommand } from '../harness/subcommand.ts';
 import { warnIfInMemory } from '../harness/temporary-home.ts';
 import { ordererCountOf } from '../rest/network.ts';
 import { nodeData } from './frames.ts';
-import { type OrdererOptions, type Service, startWithGateway } from './gateways.ts';
+import { type CoordinationService, type OrdererOptions, startWithGateway } from './gateways.ts';
 import { holderTimeoutMs, measureHandOver } from './hand-over.ts';
 import { measureTree } from './large-tree.ts';
-import { type LoadName, loadNames, loads } from './loads.ts';
-import { measureRounds, type Run } from './turns.ts';
+import { type LoadName, loadNames, loads, planLoads } from './loads.ts';
+import { type LoneWriteFigures, measureLoneWrites } from './lone-writes.ts';
 import { findZooKeeper, startZooKeeper } from './zookeeper.ts';
 
 type Options = OrdererOptions & {
@@ -48,6 +57,9 @@ const heapMebibytesFor = (nodes: number): number => Math.max(1000, Math.ceil((1.
 /** Thousands of writes are in flight, and must fit into that heap. */
 const dataBytesMax = 65_536;
 
+/** `nodes`: the size of the tree that the service must be able to hold. */
+export type Service = { readonly name: string; start(nodes: number): Promise<CoordinationService> };
+
 /** Ours comes first. Throws a Failure before anything has started if the path is wrong. */
 export async function findServices(
   options: OrdererOptions & Pick<Options, 'compareZookeeper'>,
@@ -68,19 +80,53 @@ async function measure(options: Options) {
   const services = await findServices(options);
   warnIfInMemory();
   const run = { faultModel, writers, dataBytes, ...timing, rounds };
-  if (options.writes)
-    return { ...run, results: await measureRounds(services, ['writes'], run, {}) };
+  if (options.writes) return { ...run, results: await measureRounds(services, ['writes'], run) };
   const results = await measureAll(services, run, nodes);
   const zooKeeperHeapMiB = services.length > 1 ? heapMebibytesFor(nodes) : undefined;
   return { ...run, nodes, zooKeeperHeapMiB, results };
 }
 
+/** The warm-up is that of each load. */
+type Run = Timing & { readonly dataBytes: number; readonly rounds: number };
+
+type Running = CoordinationService & Target;
+
+/** A round has these loads, lone writes, and then the parts in `more`, which add the members `More`. */
+export function measureRounds<Name extends LoadName, More>(
+  services: readonly Service[],
+  names: readonly Name[],
+  { warmupSeconds, seconds, dataBytes, rounds }: Run,
+  ...more: Omit<Part<Running, object>, 'contenders'>[]
+) {
+  const withPlans = services.map(({ name, start }) => ({
+    name,
+    async start() {
+      const running = await start(0);
+      return { ...running, plans: planLoads(running.ports, dataBytes) };
+    },
+  }));
+  return withServices(withPlans, async (contenders) => {
+    const parts: Part<Running, object>[] = [
+      ...names.map((name) => loadPart<Running>(contenders, name, { name }, seconds)),
+      {
+        name: 'loneWrite',
+        contenders,
+        warmUp: (each, share) => measureLoneWrites(each, share, 0, dataBytes),
+        measure: (each) => measureLoneWrites(each, leadInSecondsOf(seconds), seconds, dataBytes),
+      },
+      ...more.map((part) => ({ ...part, contenders })),
+    ];
+    const results = await measureContest(parts, rounds, (names.length + 1) * warmupSeconds);
+    type Figures = Record<Name, LoadFigures> & { loneWrite: LoneWriteFigures } & More;
+    return joinParts<Figures>(parts, results);
+  });
+}
+
 async function measureAll(services: readonly Service[], run: Run, nodes: number) {
-  const turns = await measureRounds(services, loadNames, run, {
-    handOver: ({ name, ports }) => ({
-      name: `${name}, lock hand-over`,
-      measure: () => measureHandOver(ports),
-    }),
+  type More = { handOver: Awaited<ReturnType<typeof measureHandOver>> };
+  const turns = await measureRounds<LoadName, More>(services, loadNames, run, {
+    name: 'handOver',
+    measure: ({ ports }) => measureHandOver(ports),
   });
   const results = [];
   for (const [index, { name, start }] of services.entries()) {

@@ -16,9 +16,6 @@ import { isServing } from './zookeeper.ts';
 /** With `orderers`, it is ours, and its last process is the gateway. Otherwise it is ZooKeeper. */
 export type CoordinationService = RunningService & { readonly orderers?: BenchNetwork };
 
-/** `nodes`: the size of the tree that the service must be able to hold. */
-export type Service = { readonly name: string; start(nodes: number): Promise<CoordinationService> };
-
 /** All gateways of a network share it. */
 const snapshotFolderOf = ({ home }: BenchNetwork): string => join(home.path, 'snapshots');
 

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createFlags } from '../../coordination/wire/protocol.ts';
-import { medianOf } from '../harness/rounds.ts';
+import { medianOf } from '../harness/contest.ts';
 import { waitUntil } from '../harness/servers.ts';
 import { encodeCreate, encodeGetData, encodeSync } from './frames.ts';
 import { SessionConnection } from './session-connection.ts';

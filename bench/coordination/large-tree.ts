@@ -3,8 +3,8 @@
 import { Failure } from '../../base/failure.ts';
 import { opcodes, readPartHeader } from '../../coordination/wire/protocol.ts';
 import { JuteReader } from '../../ledger/coordination/jute.ts';
+import { medianOf } from '../harness/contest.ts';
 import { showProgress } from '../harness/report.ts';
-import { medianOf } from '../harness/rounds.ts';
 import { residentBytes, startClock, sum } from '../harness/usage.ts';
 import type { BenchNetwork } from '../rest/network.ts';
 import { encodeCreates, encodeSync } from './frames.ts';

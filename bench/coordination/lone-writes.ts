@@ -6,7 +6,6 @@
 
 import { apiPort, type Network } from '../../cli/network/home.ts';
 import { Histogram } from '../harness/histogram.ts';
-import type { Timing } from '../harness/measure.ts';
 import { clientEnvelopes } from '../rest/load.ts';
 import { createSubmissionSender, prepareSubmission } from '../rest/submissions.ts';
 import type { CoordinationService } from './gateways.ts';
@@ -39,7 +38,8 @@ const envelopeOverheadBytes = 330;
 
 export async function measureLoneWrites(
   { ports, orderers }: CoordinationService,
-  { warmupSeconds, seconds }: Timing,
+  warmupSeconds: number,
+  seconds: number,
   dataBytes: number,
 ): Promise<LoneWriteFigures> {
   const network = orderers?.network;

@@ -7,13 +7,12 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { joinParts, loadPart, measureContest, type Target } from '../harness/contest.ts';
 import { type ChannelHost, measureIdleChannels } from '../harness/idle.ts';
 import { withLoad } from '../harness/load-processes.ts';
 import type { LoadFigures, Timing } from '../harness/measure.ts';
 import { compareServices, formatCount, type Line, type Row, type Text } from '../harness/report.ts';
-import { measureInTurns } from '../harness/rounds.ts';
 import { findExecutable } from '../harness/servers.ts';
-import { loadEntry, type Target } from '../harness/services.ts';
 import { withHome } from '../harness/temporary-home.ts';
 import { sum } from '../harness/usage.ts';
 import { ordererCountOf } from '../rest/network.ts';
@@ -69,34 +68,23 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
       return result;
     };
     // One load process for all rounds, because signing its transactions takes long.
-    const turns = await withLoad(
-      planBroadcasts(network, size, timing, options.connections),
-      (load) => {
-        const entries = programs.map(({ name, executable }) => ({
-          name,
-          measure: () =>
-            withOrderers(executable, (host) =>
-              measureLoads({ name, pids: host.pids(), load }, kinds, starts, timing),
-            ),
-        }));
-        return measureInTurns(entries, rounds);
-      },
-    );
+    const plans = planBroadcasts(network, size, timing, options.connections);
+    const [turns] = await withLoad(plans, (load) => {
+      const measure = ({ name, executable }: (typeof programs)[number]) =>
+        withOrderers(executable, (host) =>
+          measureLoads({ name, pids: host.pids(), load }, kinds, starts, timing),
+        );
+      return measureContest([{ name: 'all loads', contenders: programs, measure }], rounds);
+    });
     const results = [];
     // Idle channels are measured once: their cost changes little, and the measurement takes minutes.
-    for (const [index, figures] of turns.entries()) {
+    for (const [index, figures] of turns!.entries()) {
       const { name, executable } = programs[index]!;
       const measure = (host: ChannelHost) => measureIdleChannels(host, channels, timing);
       const idle = channels > 0 ? await withOrderers(executable, measure) : undefined;
       // A median would hide a single round that had to sign.
       const signedLate = sum(figures.rounds.map((round) => round.signedLate));
-      results.push({
-        orderer: name,
-        service: name,
-        ...figures,
-        signedLate,
-        idleChannel: idle?.idleChannel,
-      });
+      results.push({ orderer: name, ...figures, signedLate, idleChannel: idle?.idleChannel });
     }
     if (keep) console.error(`\nThe certificates, ledgers and logs are in ${home.path}.`);
     return { envelopeBytes: size, orderers, faultModel, rounds, channels, results };
@@ -114,14 +102,13 @@ async function measureLoads(
   timing: Timing,
 ) {
   const turnCount = Math.ceil(timing.seconds / turnSecondsMax);
-  const ofTurn = { ...timing, seconds: timing.seconds / turnCount };
-  const entries = kinds.map((kind) =>
-    loadEntry(target, kind, { kind, chain } satisfies Turn, ofTurn),
+  const parts = kinds.map((kind) =>
+    loadPart([target], kind, { kind, chain } satisfies Turn, timing.seconds / turnCount),
   );
-  const results = await measureInTurns(entries, turnCount);
-  const medians = results.map(({ rounds, ...figures }, index) => [kinds[index], figures]);
-  const signedLate = sum(results.flatMap(({ rounds }) => rounds.map((each) => each.signedLate)));
-  return { ...(Object.fromEntries(medians) as FiguresByKind), signedLate };
+  const results = await measureContest(parts, turnCount, kinds.length * timing.warmupSeconds);
+  const { service, rounds, ...medians } = joinParts<FiguresByKind>(parts, results)[0]!;
+  const turns = results.flat().flatMap((result) => result.rounds);
+  return { ...medians, signedLate: sum(turns.map((turn) => turn.signedLate)) };
 }
 
 type Report = Awaited<ReturnType<typeof measureFabric>>;

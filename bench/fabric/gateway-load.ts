@@ -41,8 +41,6 @@ export type GatewayPlan = {
   readonly ignoresSubmitErrors?: boolean;
 };
 
-export type GatewayTurn = { readonly clients: number };
-
 const value = randomBytes(100);
 /** The peer does not answer for a transaction that the orderers have lost. */
 const commitTimeoutMs = 60_000;
@@ -159,7 +157,7 @@ export function openLoad(plan: GatewayPlan, results: Results): Load {
   };
 
   return {
-    start(turn: GatewayTurn) {
+    start(turn: { readonly clients: number }) {
       isStopping = false;
       clients = Array.from({ length: turn.clients }, runClient);
     },

@@ -4,19 +4,18 @@
  */
 import { join } from 'node:path';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { loadPart, measureContest, type Service, withServices } from '../harness/contest.ts';
 import type { Timing } from '../harness/measure.ts';
-import { measureInTurns } from '../harness/rounds.ts';
 import type { Program } from '../harness/servers.ts';
-import { loadEntry, type Service, withServices } from '../harness/services.ts';
 import { startInHome } from '../harness/temporary-home.ts';
 import { ordererCountOf } from '../rest/network.ts';
-import { type GatewayTurn, planGatewayLoad } from './gateway-load.ts';
+import { planGatewayLoad } from './gateway-load.ts';
 import { createNetwork, hostOrderers } from './network.ts';
 import { startPeer } from './peer.ts';
 import type { FabricPrograms } from './programs.ts';
 
 /** Our orderers come first. */
-export function servicesWithPeer({ peer, orderer }: FabricPrograms): Service[] {
+function servicesWithPeer({ peer, orderer }: FabricPrograms): Service[] {
   return [
     withPeer('verbatim', peer, 'byzantine'),
     withPeer(`Fabric ${orderer.version}, BFT`, peer, 'byzantine', orderer.file),
@@ -46,28 +45,18 @@ function withPeer(
 }
 
 /** The medians of each service, for each number of clients. The warm-up has the most clients. */
-export function measureThroughPeer(
-  services: readonly Service[],
+export async function measureThroughPeer(
+  programs: FabricPrograms,
   clientCounts: readonly number[],
   timing: Timing,
   rounds: number,
 ) {
-  return withServices(services, async (targets) => {
-    const loads = clientCounts.flatMap((clients) => targets.map((target) => ({ clients, target })));
-    const entries = loads.map(({ clients, target }) => {
-      const turn: GatewayTurn = { clients };
-      const { warmUp, ...entry } = loadEntry(target, `${clients} clients`, turn, timing);
-      return warmUp && clients === Math.max(...clientCounts) ? { ...entry, warmUp } : entry;
+  const results = await withServices(servicesWithPeer(programs), (targets) => {
+    const parts = clientCounts.map((clients) => {
+      const part = loadPart(targets, `${clients} clients`, { clients }, timing.seconds);
+      return clients === Math.max(...clientCounts) ? part : { ...part, warmUp: undefined };
     });
-    const results = await measureInTurns(entries, rounds);
-    // The results have the order of the loads.
-    const named = results.map((figures, index) => ({
-      service: loads[index]!.target.name,
-      ...figures,
-    }));
-    return clientCounts.map((clients, row) => ({
-      clients,
-      results: named.slice(row * targets.length, (row + 1) * targets.length),
-    }));
+    return measureContest(parts, rounds, timing.warmupSeconds);
   });
+  return clientCounts.map((clients, part) => ({ clients, results: results[part]! }));
 }

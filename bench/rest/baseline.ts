@@ -5,7 +5,7 @@
 import { createHash, generateKeyPairSync, randomBytes, sign, verify } from 'node:crypto';
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { medianOf } from '../harness/rounds.ts';
+import { medianOf } from '../harness/contest.ts';
 
 export type HardwareBaseline = ReturnType<typeof measureBaseline>;
 

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../base/failure.ts';
 import { signalPid } from '../../cli/machine/processes.ts';
 import type { Network } from '../../cli/network/home.ts';
-import type { StartedService } from '../harness/services.ts';
+import type { StartedService } from '../harness/contest.ts';
 import { clientOf, serverPids } from './network.ts';
 
 export const faults = ['none', 'down', 'slow'] as const;

@@ -1,11 +1,11 @@
 import t, { type Test } from 'tap';
+import { joinParts, measureContest, medianOf } from '../../bench/harness/contest.ts';
 import { Histogram } from '../../bench/harness/histogram.ts';
 import { Results } from '../../bench/harness/load.ts';
 import { withLoad } from '../../bench/harness/load-processes.ts';
 import { drawPlot } from '../../bench/harness/plot.ts';
 import { compareServices, roundNumbers, type Text } from '../../bench/harness/report.ts';
 import { createRequestLoad } from '../../bench/harness/request-load.ts';
-import { measureInTurns, measurePartsInTurns, medianOf } from '../../bench/harness/rounds.ts';
 import { printTables } from '../../bench/report.ts';
 import { EnvelopeGenerator, transactionIdsOf } from '../../bench/rest/envelope-generator.ts';
 import { comparePhases, describeOverload } from '../../bench/rest/overload.ts';
@@ -227,17 +227,16 @@ t.test('comparison: has a column for each service, and ratios to the others', as
 
 t.test('comparison: services warm up and take turns, and each figure is a median', async (t) => {
   const order: string[] = [];
-  const [first] = await measureInTurns(
-    ['a', 'b'].map((name) => ({
-      name,
-      warmUp: async () => void order.push(name.toUpperCase()),
-      measure: async () => ({ load: { rate: order.push(name) } }),
-    })),
-    3,
-  );
+  const part = {
+    name: 'load',
+    contenders: [{ name: 'a' }, { name: 'b' }],
+    warmUp: async ({ name }: { name: string }) => order.push(name.toUpperCase()),
+    measure: async ({ name }: { name: string }) => ({ load: { rate: order.push(name) } }),
+  };
+  const [first] = (await measureContest([part], 3)).flat();
   t.equal(order.join(''), 'BAabbaab');
   const rounds = [3, 6, 7].map((rate) => ({ load: { rate } }));
-  t.strictSame(first, { load: { rate: 6 }, rounds });
+  t.strictSame(first, { service: 'a', load: { rate: 6 }, rounds });
   t.equal(medianOf([5, 1]), 3);
 });
 
@@ -349,14 +348,23 @@ t.test('plot: has logarithmic axes, and escapes the names of its curves', async 
 
 t.test('rounds: all services have their turn with a part before the next part', async (t) => {
   let turns = 0;
-  const part = () => ({ name: '', measure: async () => ++turns });
-  const parts = { rate: part, latency: part };
-  const [first, second] = await measurePartsInTurns([{ name: 'a' }, { name: 'b' }], 3, parts);
-  const rounds = [
-    { rate: 1, latency: 3 },
-    { rate: 8, latency: 6 },
-    { rate: 9, latency: 11 },
-  ];
-  t.strictSame(first, { service: 'a', rate: 8, latency: 6, rounds });
-  t.match(second, { service: 'b', rate: 7, latency: 5 });
+  const contenders = [{ name: 'a' }, { name: 'b' }];
+  const measure = async () => ({ turn: ++turns });
+  const parts = ['rate', 'latency'].map((name) => ({ name, contenders, measure }));
+  const [first, second] = joinParts(parts, await measureContest(parts, 3));
+  const figures = (rate: number, latency: number) => ({
+    rate: { turn: rate },
+    latency: { turn: latency },
+  });
+  const rounds = [figures(1, 3), figures(8, 6), figures(9, 11)];
+  t.strictSame(first, { service: 'a', ...figures(8, 6), rounds });
+  t.match(second, { service: 'b', ...figures(7, 5) });
+});
+
+t.test('rounds: a part without a warm-up leaves its share to the others', async (t) => {
+  const shares: number[] = [];
+  const cold = { name: '', contenders: [{ name: 'a' }], measure: async () => ({}) };
+  const warm = { ...cold, warmUp: async (_: object, seconds: number) => shares.push(seconds) };
+  await measureContest([warm, cold, warm], 1, 8);
+  t.strictSame(shares, [4, 4]);
 });

@@ -4,16 +4,16 @@ import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import timers from 'node:timers/promises';
 import t, { type Test } from 'tap';
+import { measureClients } from '../../bench/comparison.ts';
 import { findContenders, type Run } from '../../bench/contenders.ts';
 import { openLoad } from '../../bench/coordination/loads.ts';
 import { writeInTurns } from '../../bench/coordination/lone-writes.ts';
 import { SessionConnection } from '../../bench/coordination/session-connection.ts';
 import { openLoad as openSetData } from '../../bench/coordination/set-data.ts';
-import { measureContest } from '../../bench/harness/contest.ts';
+import type { Service } from '../../bench/harness/contest.ts';
 import { Histogram } from '../../bench/harness/histogram.ts';
 import { Results } from '../../bench/harness/load.ts';
 import { createRequestLoad } from '../../bench/harness/request-load.ts';
-import type { Service } from '../../bench/harness/services.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const run: Run = {
@@ -68,12 +68,12 @@ t.test('contest: contenders that share a service divide its warm-up', async (t) 
       }),
     }),
   );
-  const contenders = [0, 1, 0].map((index) => ({
-    name: '',
-    service: services[index]!,
-    turn: { clients: 1 },
-  }));
-  await measureContest(contenders, { warmupSeconds: 8, seconds: 1 }, 0);
+  const contenders = [...services, { ...services[0]!, name: 'variant' }];
+  const results = await measureClients(contenders, [1, 2], { warmupSeconds: 8, seconds: 1 }, 0);
+  t.strictSame(
+    results.map(({ firstSecond }) => firstSecond !== undefined),
+    [true, true, false],
+  );
   t.strictSame(loadedMs, [9000, 9000], 'the first second and the warm-up');
 });
 
@@ -146,6 +146,6 @@ t.test('--compare: a build gets our fault model, or its name has the difference'
     }
     const [, other] = await findContenders(run, { compare });
     t.equal(other!.name, compare + suffix);
-    await t.rejects(other!.service.start(), args);
+    await t.rejects(other!.start(), args);
   }
 });

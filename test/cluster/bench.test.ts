@@ -121,7 +121,7 @@ t.test(
     );
     const loadsOf = (service: string): string[] =>
       stdout.match(new RegExp(`^[^\\n]*(?= \\| ${service}( \\| [\\d,.]+){5} \\|$)`, 'gm')) ?? [];
-    const warm = [/one client/, /fixed/, /16/, /256/, /lists/, /anyone/];
+    const warm = [/one client/, /fixed/, /16/, /256/, /anyone/, /lists/];
     t.match(loadsOf('verbatim'), [...warm, /first second/, /20 per second, in the first 2 s/]);
     t.equal(loadsOf('etcd [\\d.]+').length, etcd ? 6 : 0);
     const commands = stdout.match(/^[^|\n]*\|[^|\n]*(?=( \| [\d,.]+){4} \|$)/gm);

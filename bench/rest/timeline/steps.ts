@@ -1,5 +1,5 @@
 /** Finds the steps of each transaction in the events of the orderers, and takes their medians. */
-import { medianOf } from '../../harness/rounds.ts';
+import { medianOf } from '../../harness/contest.ts';
 import type { Event, EventKind } from './events.ts';
 
 /** `answering` is the backup to which the client submits, and `other` is another backup. */
