@@ -1,16 +1,19 @@
 /** `verbatim bench`: chooses the scenario that the options ask for. */
+
 import { Command } from 'commander';
 import { Failure } from '../base/failure.ts';
 import { describeFaultModel, exampleHelp } from '../cli/terminal/output.ts';
 import { faultModelOf } from '../ledger/fault-model.ts';
 import { describeComparison, measureComparison } from './comparison.ts';
 import { coordinationCommand } from './coordination/bench.ts';
+import { describeFabric, measureFabric } from './fabric/bench.ts';
+import { peerCommand } from './fabric/through-peer.ts';
 import type { Timing } from './harness/measure.ts';
 import { runAndPrint, showProgress } from './harness/report.ts';
+import { timingOf } from './harness/subcommand.ts';
 import { catchUpCommand } from './ledger/catch-up.ts';
 import { lookupsCommand } from './ledger/lookups.ts';
 import { type BenchOptions, benchOptions, conditionsOf } from './options.ts';
-import { peerCommand } from './peer.ts';
 import { lanesCommand } from './rdma/lanes.ts';
 import { linesCommand } from './rdma/lines.ts';
 import { reportCommand } from './report.ts';
@@ -25,11 +28,9 @@ import { sweepCommand } from './sweep.ts';
 import { timelineCommand } from './timeline.ts';
 
 async function bench(options: BenchOptions): Promise<void> {
-  const timing = { warmupSeconds: options.warmup, seconds: options.duration };
-  if (options.fabric) {
-    const { measureFabric, describeFabric } = await import('./fabric/bench.ts');
+  const timing = timingOf(options);
+  if (options.fabric)
     return runAndPrint(options, () => measureFabric(options, timing), describeFabric);
-  }
   const { fault, keep = false } = options;
   if (options.channels !== undefined && !options.idle)
     throw new Failure('usage', '--channels needs --idle or --fabric.');

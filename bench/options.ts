@@ -4,7 +4,6 @@ import { InvalidArgumentError, Option } from 'commander';
 import { machine } from '../base/limits/machine.ts';
 import { orderersMax } from '../cli/machine/orderer-ids.ts';
 import { isFastPathDefault } from '../cli/network/fast-path.ts';
-import type { Provider } from '../cli/network/home.ts';
 import {
   durabilityOption,
   fastPathOption,
@@ -13,35 +12,24 @@ import {
   parseBoolean,
   providerOption,
 } from '../cli/terminal/output.ts';
-import type { FaultModelName } from '../ledger/fault-model.ts';
+import { confinements } from './harness/one-core.ts';
 import {
   defaultWarmupSeconds,
-  durationSeconds,
   positiveInteger,
+  roundsOption,
   sizeOption,
+  type TimingOptions,
+  timingOptions,
   writersOption,
-} from './harness/common-options.ts';
-import { type Confinement, confinements } from './harness/one-core.ts';
+} from './harness/subcommand.ts';
 import { warnIfInMemory } from './harness/temporary-home.ts';
+import type { Settings } from './rest/conditions.ts';
 import { type Fault, faults, slowCycleMs } from './rest/faults.ts';
-import { ordererCountOf } from './rest/network.ts';
+import { type BenchNetworkOptions, ordererCountOf } from './rest/network.ts';
 import type { Wait } from './rest/submissions.ts';
 
-export type TimingOptions = { readonly duration: number; readonly warmup: number };
-
-export type NetworkOptions = {
-  readonly faultModel: FaultModelName;
-  readonly orderers?: number;
-  readonly writers: 'anyone' | 'listed';
-  readonly durability: 'sync' | 'memory';
-  readonly provider?: Provider;
-  readonly fastPath: boolean;
-  readonly pollUs?: number;
-  readonly bindToCore?: boolean;
-  readonly workers?: number;
-  readonly keys?: number;
-  readonly oneCore?: Confinement;
-};
+export type NetworkOptions = Settings &
+  Pick<BenchNetworkOptions, 'orderers' | 'durability' | 'provider'>;
 
 /** What `--beside` can change. */
 export type VariantOptions = NetworkOptions & { readonly wait: Wait; readonly fault: Fault };
@@ -80,21 +68,6 @@ const faultOptions = ['killPrimary', 'stopPrimary', 'overload', 'idle'];
 const loadOptions = ['perRequest', 'rate', 'oneInFlight'];
 const otherServices = ['compareEtcd', 'compareZookeeper'];
 const namesOf = (options: readonly Option[]) => options.map((option) => option.attributeName());
-
-export const roundsOption = (about: string) =>
-  new Option('--rounds <number>', about).argParser(integerParser(1, 100));
-
-export const timingOptions = (defaults: TimingOptions): Option[] => [
-  new Option('--duration <seconds>', 'length of a measurement')
-    .argParser(durationSeconds)
-    .default(defaults.duration),
-  new Option(
-    '--warmup <seconds>',
-    'length of the load before the first measurement, while V8 compiles',
-  )
-    .argParser(durationSeconds)
-    .default(defaults.warmup),
-];
 
 /** These also apply to `--fabric`. */
 const commonOptions: readonly Option[] = [

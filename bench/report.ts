@@ -2,22 +2,99 @@
 import { release } from 'node:os';
 import { Command, Option } from 'commander';
 import { Failure, throwFailures } from '../base/failure.ts';
+import { isFastPathDefault } from '../cli/network/fast-path.ts';
 import { exampleHelp } from '../cli/terminal/output.ts';
+import { findContenders, type Run } from './contenders.ts';
+import { findServices } from './coordination/bench.ts';
+import { findFabricProgram, findFabricPrograms } from './fabric/through-peer.ts';
 import { host, showProgress } from './harness/report.ts';
-import { optionsOf, rejectOtherOptions } from './harness/subcommand.ts';
-import { roundsOption, timingOptions } from './options.ts';
-import { prepareTables, type ReportOptions, type Table, tableNames } from './report-tables.ts';
+import {
+  optionsOf,
+  rejectOtherOptions,
+  roundsOption,
+  timingOptions,
+} from './harness/subcommand.ts';
+import { conditionsOf } from './options.ts';
+import {
+  type Content,
+  measureAsFabric,
+  measureColdStarts,
+  measureCoordination,
+  measureDefault,
+  measurePeer,
+  type TableOptions,
+} from './report-loads.ts';
+import { measureCommands, measureProofs, measureSettings } from './report-ratios.ts';
+import { describeNetwork } from './rest/conditions.ts';
 
-type Options = ReportOptions & { readonly only?: readonly string[] };
+/** In the order in which the tables are measured. */
+const titles = {
+  default: 'The default network',
+  start: 'After a start',
+  commands: 'Commands',
+  settings: 'Other settings',
+  proofs: 'Proofs',
+  fabric: 'As orderers of Hyperledger Fabric',
+  peer: 'Through a peer of Hyperledger Fabric',
+  coordination: 'As a coordination service',
+};
+
+type TableName = keyof typeof titles;
+const tableNames = Object.keys(titles) as TableName[];
+
+/** Each measurement starts its own services, and closes them. */
+type Measurements = { readonly [Name in TableName]?: () => Promise<Content> };
+
+type Options = TableOptions & {
+  readonly compareEtcd?: string;
+  readonly compareFabric?: string;
+  readonly compareZookeeper?: string;
+  readonly fabricPrograms?: string;
+  readonly only?: readonly TableName[];
+};
+
+const defaults = { faultModel: 'byzantine', writers: 'listed', durability: 'sync' } as const;
+
+/** Throws a Failure before anything has started if a path is wrong. */
+async function prepareTables(run: Run, options: Options): Promise<Measurements> {
+  const { compareEtcd, compareFabric, fabricPrograms } = options;
+  const others = compareEtcd === undefined ? {} : { compareEtcd };
+  const contenders = await findContenders(run, others);
+  const fabric =
+    compareFabric === undefined
+      ? undefined
+      : await findFabricProgram('--compare-fabric', compareFabric, 'orderer');
+  const programs =
+    fabricPrograms === undefined
+      ? undefined
+      : await findFabricPrograms('--fabric-programs', fabricPrograms);
+  const coordination = await findServices({ ...options, ...defaults });
+  return {
+    default: () => measureDefault(run, contenders, options),
+    start: () => measureColdStarts(run, others, options),
+    commands: () => measureCommands(run, options.rounds),
+    settings: () => measureSettings(run, options),
+    proofs: () => measureProofs(run, options),
+    fabric: () => measureAsFabric(fabric, options),
+    ...(programs && { peer: () => measurePeer(programs, options) }),
+    coordination: () => measureCoordination(coordination, options),
+  };
+}
 
 /** Prints each table as soon as it is measured. Throws a Failure at the end if any has failed. */
-export async function printTables(tables: readonly Table[], print = console.log): Promise<void> {
+export async function printTables(
+  tables: Measurements,
+  only: readonly TableName[] = tableNames,
+  print = console.log,
+): Promise<void> {
   const failures: Failure[] = [];
-  for (const { name, title, measure } of tables) {
+  for (const name of tableNames) {
+    const measure = tables[name];
+    if (measure === undefined || !only.includes(name)) continue;
     try {
       const { header, rows, note } = await measure().finally(() => showProgress(''));
       const lines = [formatRow(header), `|${'---|'.repeat(header.length)}`, ...rows.map(formatRow)];
-      print(`\n### ${title}\n\n${lines.join('\n')}${note ? `\n\n${note}` : ''}`);
+      print(`\n### ${titles[name]}\n\n${lines.join('\n')}${note ? `\n\n${note}` : ''}`);
     } catch (error) {
       const { message } = error as Error;
       failures.push(new Failure('failed', `The table \`${name}\` was not measured: ${message}`));
@@ -45,13 +122,17 @@ function describeCommand(options: Options): string {
 async function report(options: Options): Promise<void> {
   if (options.only?.includes('peer') && options.fabricPrograms === undefined)
     throw new Failure('usage', 'The table `peer` needs --fabric-programs.');
-  const { tables, network } = await prepareTables(options);
+  const conditions = conditionsOf({ ...defaults, fastPath: isFastPathDefault });
+  const load = { envelopeBytes: 300, perRequest: 1, connections: 256, rate: null };
+  const run: Run = { ...conditions, ...load, wait: 'certified', fault: 'none' };
+  const tables = await prepareTables(run, options);
+  const network = `${describeNetwork(run)}; transactions of ${run.envelopeBytes} bytes, until ${run.wait}`;
   console.log(
     `- Machine: ${host.machine}, Linux ${release().split('-')[0]}; load average ${host.load} before the start`,
   );
   console.log(`- Default network: ${network}`);
   console.log(`- Command: \`${describeCommand(options)}\``);
-  await printTables(tables.filter(({ name }) => options.only?.includes(name) ?? true));
+  await printTables(tables, options.only);
 }
 
 export const reportCommand = new Command('report')
@@ -76,8 +157,5 @@ export const reportCommand = new Command('report')
   .hook('preAction', rejectOtherOptions)
   .action((_, command) => report(optionsOf(command) as Options));
 
-for (const option of [
-  ...timingOptions({ duration: 1, warmup: 10 }),
-  roundsOption('measure this often, and report medians').default(3),
-])
+for (const option of [...timingOptions({ duration: 1, warmup: 10 }), roundsOption().default(3)])
   reportCommand.addOption(option);

@@ -1,4 +1,5 @@
 /** `verbatim bench sweep`: latency and CPU time against throughput, from one client to hundreds. */
+
 import { accessSync, constants, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { Option } from 'commander';
@@ -6,17 +7,20 @@ import { Failure } from '../base/failure.ts';
 import { integerParser } from '../cli/terminal/output.ts';
 import { type Figures, measureClients } from './comparison.ts';
 import { findContenders } from './contenders.ts';
-import { sizeOption } from './harness/common-options.ts';
 import { drawPlot } from './harness/plot.ts';
 import { formatNumber, formatRatio, host, type Text } from './harness/report.ts';
-import { subcommand } from './harness/subcommand.ts';
+import {
+  roundsOption,
+  sizeOption,
+  subcommand,
+  type TimingOptions,
+  timingOf,
+  timingOptions,
+} from './harness/subcommand.ts';
 import {
   type ContenderOptions,
   conditionsOf,
   contenderOptions,
-  roundsOption,
-  type TimingOptions,
-  timingOptions,
   type VariantOptions,
   variantOptions,
 } from './options.ts';
@@ -43,8 +47,7 @@ async function measureSweep(options: SweepOptions) {
   const load = { envelopeBytes: options.size, perRequest: 1, rate: null, wait };
   const run = { ...conditionsOf(options), fault, ...load };
   const services = await findContenders({ ...run, connections: clients.at(-1)! }, options);
-  const timing = { warmupSeconds: options.warmup, seconds };
-  const results = await measureClients(services, clients, timing, rounds);
+  const results = await measureClients(services, clients, timingOf(options), rounds);
   return { mode: 'sweep', ...run, clients, seconds, rounds, results };
 }
 
@@ -132,6 +135,18 @@ export const sweepCommand = subcommand('sweep', {
     'verbatim bench sweep --compare-etcd /usr/bin/etcd --plot sweep.svg',
     'verbatim bench sweep --clients 1,16 --wait decided --beside provider=tcp --beside fast-path=false',
   ],
+  options: [
+    new Option('--clients <numbers>', 'numbers of concurrent requests, separated by commas')
+      .argParser(parseClients)
+      .default(defaultClients, defaultClients.join(',')),
+    new Option('--plot <file>', 'write latency against throughput as SVG'),
+    sizeOption('size of one envelope').default(300),
+    // Four orderers on two cores are still compiling after 30 s, when that time is divided among many loads.
+    ...timingOptions({ duration: 1, warmup: 60 }),
+    roundsOption().default(5),
+    ...variantOptions,
+    ...contenderOptions,
+  ],
   async measure(options: SweepOptions) {
     const report = await measureSweep(options);
     if (options.plot !== undefined) writeFileSync(options.plot, plotSweep(report));
@@ -139,17 +154,3 @@ export const sweepCommand = subcommand('sweep', {
   },
   describe: describeSweep,
 });
-
-for (const option of [
-  new Option('--clients <numbers>', 'numbers of concurrent requests, separated by commas')
-    .argParser(parseClients)
-    .default(defaultClients, defaultClients.join(',')),
-  new Option('--plot <file>', 'write latency against throughput as SVG'),
-  sizeOption('size of one envelope').default(300),
-  // Four orderers on two cores are still compiling after 30 s, when that time is divided among many loads.
-  ...timingOptions({ duration: 1, warmup: 60 }),
-  roundsOption('measure this often, and report medians').default(5),
-  ...variantOptions,
-  ...contenderOptions,
-])
-  sweepCommand.addOption(option);

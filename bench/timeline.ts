@@ -1,17 +1,159 @@
-/** The command `verbatim bench timeline`. `rest/timeline/` has the measurement. */
+/**
+ * `verbatim bench timeline`: when each step of a lone transaction happens at three orderers, and how
+ * long they work for it. `rest/timeline/probe.ts` records that inside the orderers. The probe and
+ * the pauses between the transactions make the latency higher than that of `--one-in-flight`.
+ */
+import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../base/failure.ts';
-import { sizeOption } from './harness/common-options.ts';
-import { subcommand } from './harness/subcommand.ts';
+import { apiPort, type Network } from '../cli/network/home.ts';
+import { supervise } from '../cli/network/orderers.ts';
+import type { LaunchOptions } from '../cli/supervisor/supervisor.ts';
+import type { Timing } from './harness/measure.ts';
+import { formatCount, type Line, showProgress, type Text } from './harness/report.ts';
 import {
-  conditionsOf,
-  type NetworkOptions,
-  networkOptions,
+  sizeOption,
+  subcommand,
   type TimingOptions,
+  timingOf,
   timingOptions,
-  waitOption,
-} from './options.ts';
-import type { Wait } from './rest/submissions.ts';
-import { describeTimeline, measureTimeline } from './rest/timeline/timeline.ts';
+} from './harness/subcommand.ts';
+import { conditionsOf, type NetworkOptions, networkOptions, waitOption } from './options.ts';
+import { describeRun, type Run } from './rest/conditions.ts';
+import { waitUntilAllVote } from './rest/failover.ts';
+import { clientEnvelopes } from './rest/load.ts';
+import { type BenchNetworkOptions, ordererPids, startBenchNetwork } from './rest/network.ts';
+import { createSubmissionSender, prepareSubmission, type Wait } from './rest/submissions.ts';
+import { estimateCriticalPath } from './rest/timeline/critical-path.ts';
+import { type Event, eventsFile, folderVariable, nowMicros } from './rest/timeline/events.ts';
+import {
+  findTransactions,
+  medianMicros,
+  type Request,
+  roles,
+  summarizeSteps,
+} from './rest/timeline/steps.ts';
+
+/** After each answer, so that the orderers finish one transaction before the next one begins. */
+const pauseMs = 5;
+/** Of fewer, the median of a step says little, so a short measurement goes on until it has these. */
+const requestsMin = 40;
+/** The events of this number of requests fit into the probe's ring. */
+const requestsMax = 5_000;
+
+const prepareProbe = (home: string): LaunchOptions => ({
+  moreNodeOptions: [`--import=${new URL('rest/timeline/probe.js', import.meta.url)}`],
+  environment: { [folderVariable]: home },
+});
+
+async function measureTimeline(run: Run & BenchNetworkOptions, timing: Timing) {
+  showProgress(`Starting ${run.orderers} orderers …`);
+  const { network, close } = await startBenchNetwork({ ...run, instrument: prepareProbe });
+  try {
+    const primary = await waitUntilAllVote(network);
+    const [answering, other] = network.orderers.filter((id) => id !== primary);
+    const requests = await sendRequests(network, answering!, run, timing);
+    if ((await waitUntilAllVote(network)) !== primary)
+      throw new Failure('failed', 'The primary changed during the measurement.');
+    const pids = ordererPids({ network });
+    await supervise(network).stop();
+    const eventsOf = (id: number): Event[] =>
+      JSON.parse(
+        readFileSync(eventsFile(network.home, pids[network.orderers.indexOf(id)]!), 'utf8'),
+      );
+    const transactions = findTransactions(requests, {
+      answering: eventsOf(answering!),
+      primary: eventsOf(primary),
+      other: eventsOf(other!),
+    });
+    return {
+      mode: 'timeline',
+      ...run,
+      transactions: transactions.length,
+      latencyMicros: medianMicros(transactions, (each) => each.answeredMicros - each.sentMicros),
+      steps: summarizeSteps(transactions),
+      criticalPath: estimateCriticalPath(transactions, run.wait, run.fastPath),
+    };
+  } finally {
+    await close();
+  }
+}
+
+/** Submits to one orderer, and returns the requests after the warm-up. */
+async function sendRequests(network: Network, id: number, run: Run, timing: Timing) {
+  const envelopes = clientEnvelopes(network, run.envelopeBytes, 1, run.writers === 'listed');
+  const submission = prepareSubmission(envelopes.createList(), run.wait);
+  const sender = createSubmissionSender([apiPort(network, id)]);
+  const send = async () => {
+    envelopes.renewList(submission.body);
+    const sentMicros = nowMicros();
+    await sender.sendUntilConfirmed(submission);
+    return { sentMicros, answeredMicros: nowMicros() };
+  };
+  const requests: Request[] = [];
+  try {
+    showProgress(`Warming up for ${timing.warmupSeconds} s …`);
+    for (const end = nowMicros() + 1e6 * timing.warmupSeconds; nowMicros() < end; ) await send();
+    showProgress(`Measuring for ${timing.seconds} s …`);
+    await sleep(pauseMs);
+    const end = nowMicros() + 1e6 * timing.seconds;
+    while (requests.length < (nowMicros() < end ? requestsMax : requestsMin)) {
+      const times = await send();
+      await sleep(pauseMs);
+      requests.push({ ...times, endMicros: nowMicros() });
+    }
+    return requests;
+  } finally {
+    sender.stop();
+  }
+}
+
+const pollingLine: Line = [
+  '',
+  'Polling counts as work, so a part in which an orderer waits is too long.',
+];
+
+function describeTimeline(report: Awaited<ReturnType<typeof measureTimeline>>): Text {
+  const { transactions, latencyMicros, steps, criticalPath } = report;
+  const format = (micros: number | undefined, missing = '') =>
+    micros === undefined ? missing : formatCount(micros);
+  const partLine = (micros: number | undefined, text: string): Line => [
+    '',
+    `${format(micros, '?').padStart(6)}  ${text}`,
+  ];
+  return {
+    lines: [
+      ...describeRun(report),
+      [
+        report.wait,
+        `after ${format(latencyMicros)} µs: the median of ${formatCount(transactions)} transactions, ${pauseMs} ms apart, with the probe`,
+      ],
+      [
+        'estimate',
+        'the critical path with a core and a disk for each orderer, in µs, from measured parts:',
+      ],
+      ...criticalPath.parts.map(({ part, micros }) => partLine(micros, part)),
+      partLine(
+        criticalPath.estimateMicros,
+        'in all. This is a sum, and was not measured as a whole',
+      ),
+      ...(report.pollUs ? [pollingLine] : []),
+      [
+        'steps',
+        'medians in µs. at: since the request was sent. worked: CPU time since the first step there',
+      ],
+    ],
+    table: steps.map(({ step, ...figures }) => ({
+      step,
+      ...Object.fromEntries(
+        roles.flatMap((role) => [
+          [`${role}: at`, format(figures[role]?.atMicros)],
+          [`${role}: worked`, format(figures[role]?.workedMicros)],
+        ]),
+      ),
+    })),
+  };
+}
 
 type Options = NetworkOptions & TimingOptions & { readonly size: number; readonly wait: Wait };
 
@@ -19,8 +161,14 @@ export const timelineCommand = subcommand('timeline', {
   description:
     'show when each step of a lone transaction happens at the orderers, and estimate its latency with a core for each',
   examples: ['verbatim bench timeline --wait decided', 'verbatim bench timeline --fast-path false'],
+  options: [
+    sizeOption('size of one envelope').default(300),
+    ...timingOptions({ duration: 5, warmup: 30 }),
+    ...networkOptions,
+    waitOption,
+  ],
   measure(options: Options) {
-    const { size, wait, warmup, duration } = options;
+    const { size, wait } = options;
     if (options.faultModel !== 'byzantine' || (options.orderers ?? 4) < 4)
       throw new Failure(
         'usage',
@@ -30,16 +178,8 @@ export const timelineCommand = subcommand('timeline', {
     return measureTimeline(
       // Polling would count as work in the estimate.
       { pollUs: 0, ...conditionsOf(options), ...load },
-      { warmupSeconds: warmup, seconds: duration },
+      timingOf(options),
     );
   },
   describe: describeTimeline,
 });
-
-for (const option of [
-  sizeOption('size of one envelope').default(300),
-  ...timingOptions({ duration: 5, warmup: 30 }),
-  ...networkOptions,
-  waitOption,
-])
-  timelineCommand.addOption(option);

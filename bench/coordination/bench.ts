@@ -2,24 +2,18 @@
  * `verbatim bench coordination`: measures a gateway with its orderers, and ZooKeeper in turns with
  * it under the same loads.
  */
+
 import { Failure } from '../../base/failure.ts';
 import { faultModelOption, integerParser } from '../../cli/terminal/output.ts';
-import {
-  defaultWarmupSeconds,
-  durationSeconds,
-  sizeOption,
-  writersOption,
-} from '../harness/common-options.ts';
 import {
   joinParts,
   leadInSecondsOf,
   loadPart,
   measureContest,
   type Part,
-  type Target,
   withServices,
 } from '../harness/contest.ts';
-import type { LoadFigures, Timing } from '../harness/measure.ts';
+import { describeLoad, type LoadFigures, type Timing } from '../harness/measure.ts';
 import {
   compareServices,
   type Line,
@@ -27,7 +21,17 @@ import {
   showProgress,
   type Text,
 } from '../harness/report.ts';
-import { rejectOtherOptions, subcommand } from '../harness/subcommand.ts';
+import {
+  defaultWarmupSeconds,
+  durationSeconds,
+  rejectOtherOptions,
+  roundsOption,
+  sizeOption,
+  subcommand,
+  type TimingOptions,
+  timingOf,
+  writersOption,
+} from '../harness/subcommand.ts';
 import { warnIfInMemory } from '../harness/temporary-home.ts';
 import { ordererCountOf } from '../rest/network.ts';
 import { nodeData } from './frames.ts';
@@ -38,15 +42,14 @@ import { type LoadName, loadNames, loads, planLoads } from './loads.ts';
 import { type LoneWriteFigures, measureLoneWrites } from './lone-writes.ts';
 import { findZooKeeper, startZooKeeper } from './zookeeper.ts';
 
-type Options = OrdererOptions & {
-  readonly size: number;
-  readonly compareZookeeper?: string;
-  readonly duration: number;
-  readonly warmup: number;
-  readonly rounds: number;
-  readonly nodes: number;
-  readonly writes?: true;
-};
+type Options = OrdererOptions &
+  TimingOptions & {
+    readonly size: number;
+    readonly compareZookeeper?: string;
+    readonly rounds: number;
+    readonly nodes: number;
+    readonly writes?: true;
+  };
 
 /**
  * The limit of ZooKeeper's heap: the default of Apache's distribution, or 1.5 KiB for each node if
@@ -76,27 +79,28 @@ async function measure(options: Options) {
   const { faultModel, writers, size: dataBytes, rounds, nodes } = options;
   if (dataBytes > dataBytesMax)
     throw new Failure('usage', `With \`bench coordination\`, --size is at most ${dataBytesMax}.`);
-  const timing = { warmupSeconds: options.warmup, seconds: options.duration };
   const services = await findServices(options);
   warnIfInMemory();
-  const run = { faultModel, writers, dataBytes, ...timing, rounds };
-  if (options.writes) return { ...run, results: await measureRounds(services, ['writes'], run) };
+  const run = { faultModel, writers, dataBytes, ...timingOf(options), rounds };
+  if (options.writes)
+    return { ...run, results: await measureRounds(services, ['writes', 'loneWrite'], run) };
   const results = await measureAll(services, run, nodes);
   const zooKeeperHeapMiB = services.length > 1 ? heapMebibytesFor(nodes) : undefined;
   return { ...run, nodes, zooKeeperHeapMiB, results };
 }
 
-/** The warm-up is that of each load. */
+type Figures = Record<LoadName, LoadFigures> & {
+  readonly loneWrite: LoneWriteFigures;
+  readonly handOver: Awaited<ReturnType<typeof measureHandOver>>;
+};
+
 type Run = Timing & { readonly dataBytes: number; readonly rounds: number };
 
-type Running = CoordinationService & Target;
-
-/** A round has these loads, lone writes, and then the parts in `more`, which add the members `More`. */
-export function measureRounds<Name extends LoadName, More>(
+/** A round has the parts with these names. The warm-up is that of each part that has one. */
+export function measureRounds<Name extends keyof Figures>(
   services: readonly Service[],
   names: readonly Name[],
   { warmupSeconds, seconds, dataBytes, rounds }: Run,
-  ...more: Omit<Part<Running, object>, 'contenders'>[]
 ) {
   const withPlans = services.map(({ name, start }) => ({
     name,
@@ -106,28 +110,25 @@ export function measureRounds<Name extends LoadName, More>(
     },
   }));
   return withServices(withPlans, async (contenders) => {
-    const parts: Part<Running, object>[] = [
-      ...names.map((name) => loadPart<Running>(contenders, name, { name }, seconds)),
-      {
-        name: 'loneWrite',
+    const parts = names.map((name): Part<(typeof contenders)[number], object> => {
+      if (name === 'handOver')
+        return { name, contenders, measure: ({ ports }) => measureHandOver(ports) };
+      if (name !== 'loneWrite') return loadPart(contenders, name, { name }, seconds);
+      return {
+        name,
         contenders,
         warmUp: (each, share) => measureLoneWrites(each, share, 0, dataBytes),
         measure: (each) => measureLoneWrites(each, leadInSecondsOf(seconds), seconds, dataBytes),
-      },
-      ...more.map((part) => ({ ...part, contenders })),
-    ];
-    const results = await measureContest(parts, rounds, (names.length + 1) * warmupSeconds);
-    type Figures = Record<Name, LoadFigures> & { loneWrite: LoneWriteFigures } & More;
-    return joinParts<Figures>(parts, results);
+      };
+    });
+    const warmUps = parts.filter(({ warmUp }) => warmUp).length;
+    const results = await measureContest(parts, rounds, warmUps * warmupSeconds);
+    return joinParts<Pick<Figures, Name>>(parts, results);
   });
 }
 
 async function measureAll(services: readonly Service[], run: Run, nodes: number) {
-  type More = { handOver: Awaited<ReturnType<typeof measureHandOver>> };
-  const turns = await measureRounds<LoadName, More>(services, loadNames, run, {
-    name: 'handOver',
-    measure: ({ ports }) => measureHandOver(ports),
-  });
+  const turns = await measureRounds(services, [...loadNames, 'loneWrite', 'handOver'], run);
   const results = [];
   for (const [index, { name, start }] of services.entries()) {
     // New processes, because the heaps of the others have grown under the loads.
@@ -147,17 +148,10 @@ type AllFigures = Awaited<ReturnType<typeof measureAll>>[number];
 function loadRows<Name extends LoadName>(name: Name): Row<Record<Name, LoadFigures>>[] {
   const { operation, clients, outstanding } = loads[name];
   const title = `${operation}/s, ${clients} clients with ${outstanding} outstanding`;
-  return [
-    [title, (report) => report[name].perSecond],
-    ['  CPU, µs per operation', (report) => report[name].cpuMicros],
-    ['  the same, load generator', (report) => report[name].loadCpuMicros],
-    ['  p50, ms', (report) => report[name].p50Ms],
-    ['  mean, ms', (report) => report[name].meanMs],
-    ['  p99, ms', (report) => report[name].p99Ms],
-  ];
+  return describeLoad(title, (report) => report[name]);
 }
 
-const loneWriteRows: Row<Pick<AllFigures, 'loneWrite'>>[] = [
+const loneWriteRows: Row<Pick<Figures, 'loneWrite'>>[] = [
   ['one setData alone, p50, ms', ({ loneWrite }) => loneWrite.p50Ms],
   ['  mean, ms', ({ loneWrite }) => loneWrite.meanMs],
   ['  p99, ms', ({ loneWrite }) => loneWrite.p99Ms],
@@ -228,7 +222,7 @@ export const coordinationCommand = subcommand('coordination', {
     integerParser(0, 3600),
     defaultWarmupSeconds,
   )
-  .option('--rounds <number>', 'measure this often, and report medians', integerParser(1, 100), 3)
+  .addOption(roundsOption().default(3))
   .option(
     '--nodes <number>',
     `nodes of ${nodeData.length} bytes for the memory measurement, which runs once after the rounds`,

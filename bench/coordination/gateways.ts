@@ -50,7 +50,7 @@ export async function startGateway(orderers: BenchNetwork, id: number) {
     executable: process.execPath,
     args: ['--no-memory-reducer', ownBuild.commandLine, 'coordination', 'start', ...options],
     environment: { ...environmentWithout(/^VERBATIM_API/), VERBATIM_HOME: home.path },
-    isReady: () => isServing(port).catch(() => false), // it does not listen yet
+    isReady: () => isServing(port),
   };
   const [pid = 0] = await startServers(home, [gateway]);
   return { port, pid };

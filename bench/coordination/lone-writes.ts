@@ -57,12 +57,7 @@ export async function measureLoneWrites(
   for (const { latencies } of groups.flat()) latencies.counts.fill(0);
   await writeInTurns(groups, seconds);
   await Promise.all(groups.flat().map((writer) => writer.close()));
-  const writes = combineLatencies(clients);
-  const figures = {
-    p50Ms: writes.percentile(0.5),
-    meanMs: writes.mean(),
-    p99Ms: writes.percentile(0.99),
-  };
+  const figures = combineLatencies(clients).figures();
   if (network === undefined) return figures;
   const orderingP50Ms = combineLatencies(submitters).percentile(0.5);
   const mediansMs = submitters.map(({ latencies }) => latencies.percentile(0.5));
@@ -83,9 +78,7 @@ async function writeSlice(writer: Writer): Promise<void> {
   const endMs = performance.now() + sliceMs;
   while (performance.now() < endMs) {
     writer.prepare?.();
-    const sentMs = performance.now();
-    await writer.write();
-    writer.latencies.record(performance.now() - sentMs);
+    await writer.latencies.time(writer.write);
   }
 }
 

@@ -66,7 +66,7 @@ export function startZooKeeper(
         executable: file,
         args: ['start-foreground', writeConfiguration(folder, basePort, id, options)],
         environment: { ...environment, ZOO_LOG_DIR: folder, JVMFLAGS: flags.join(' ') },
-        isReady: () => isServing(basePort + id).catch(() => false), // it does not listen yet
+        isReady: () => isServing(basePort + id),
       };
     });
     const dataFolders = servers.map(({ folder }) => join(folder, 'data'));

@@ -43,7 +43,7 @@ export function startEtcd({ file }: Program): Promise<RunningService> {
         executable: file,
         args: Object.entries(settings).map(([name, value]) => `--${name}=${value}`),
         environment,
-        isReady: () => isHealthy(clientUrl).catch(() => false), // it does not listen yet
+        isReady: () => isHealthy(clientUrl),
       };
     });
     const ports = ids.map((id) => restPorts(basePort, id)[0]!);

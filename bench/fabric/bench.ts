@@ -4,17 +4,26 @@
  * certificates, `orderer.yaml` and config blocks, and empty ledgers in each round. With the fault model
  * `crash` the channel has the type etcdraft, so Fabric's executable runs Raft.
  */
+
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { operationsPort } from '../../cli/fabric/home.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { joinParts, loadPart, measureContest, type Target } from '../harness/contest.ts';
 import { type ChannelHost, measureIdleChannels } from '../harness/idle.ts';
 import { withLoad } from '../harness/load-processes.ts';
 import type { LoadFigures, Timing } from '../harness/measure.ts';
-import { compareServices, formatCount, type Line, type Row, type Text } from '../harness/report.ts';
-import { findExecutable } from '../harness/servers.ts';
+import {
+  compareServices,
+  formatCount,
+  type Line,
+  type Row,
+  showProgress,
+  type Text,
+} from '../harness/report.ts';
+import { findExecutable, waitUntil } from '../harness/servers.ts';
 import { withHome } from '../harness/temporary-home.ts';
-import { sum } from '../harness/usage.ts';
+import { startClock, sum } from '../harness/usage.ts';
 import { ordererCountOf } from '../rest/network.ts';
 import { type KindToAll, type LoadKind, loadKindsOf, planBroadcasts, type Turn } from './load.ts';
 import { createNetwork, hostOrderers } from './network.ts';
@@ -146,4 +155,36 @@ export function describeFabric({ channels, results }: Report): Text {
       ],
     );
   return { lines, table: compareServices(channels > 0 ? [...rows, ...idle] : rows, results) };
+}
+
+async function isReady(port: number): Promise<boolean> {
+  const response = await fetch(`http://127.0.0.1:${port}/readyz`).catch(() => undefined);
+  await response?.body?.cancel();
+  return response?.ok === true;
+}
+
+/**
+ * Starts our orderers with many empty channels together. Returns the time from the launch until each has
+ * answered `/readyz` with 200.
+ */
+export function measureStartSeconds(channelCount: number): Promise<number> {
+  return withHome(async (home) => {
+    const network = await createNetwork(home.path);
+    const host = await hostOrderers(home, network, join(home.path, 'orderers'), {});
+    await host.start();
+    for (let number = 2; number <= channelCount; number++) {
+      showProgress(`Adding channel ${number} of ${channelCount} …`);
+      await host.addChannel(`idle${number}`);
+    }
+    showProgress(`Starting ${channelCount} channels …`);
+    await host.stop();
+    const readClock = startClock([]);
+    await host.launch();
+    for (const id of network.orderers) {
+      // `pids` throws if an orderer has exited.
+      const isDone = () => host.pids() && isReady(operationsPort(network, id));
+      await waitUntil(`Orderer ${id} is not ready`, isDone);
+    }
+    return readClock().seconds;
+  });
 }

@@ -1,6 +1,8 @@
 /**
  * The chaincode of the benchmark, as a service to which a peer connects. Each transaction writes its
  * second argument under the key of its first, and reads nothing, so that no two transactions conflict.
+ *
+ * node chaincode.js <port> <package ID>
  */
 import { promisify } from 'node:util';
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
@@ -73,3 +75,6 @@ export async function serveChaincode(port: number, packageId: string) {
   const bind = promisify(server.bindAsync.bind(server));
   return { server, port: await bind(`127.0.0.1:${port}`, ServerCredentials.createInsecure()) };
 }
+
+const [port, packageId] = process.argv.slice(2);
+if (port && packageId) await serveChaincode(Number(port), packageId);

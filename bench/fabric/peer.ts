@@ -66,7 +66,7 @@ export async function startPeer(
     {
       name: 'The chaincode',
       folder: join(home.path, 'chaincode'),
-      args: [join(import.meta.dirname, 'chaincode-main.js'), String(chaincodePort), packageId],
+      args: [join(import.meta.dirname, 'chaincode.js'), String(chaincodePort), packageId],
       isReady: () => isListening(chaincodePort),
     },
   ]);

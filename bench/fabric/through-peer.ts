@@ -1,18 +1,49 @@
 /**
- * Measures what an application of Fabric gets: transactions that a real peer has committed. Our orderers and
- * Fabric's own two kinds each get a network with one peer, and the same chaincode and clients.
+ * `verbatim bench peer` measures what an application of Fabric gets: transactions that a real peer has committed.
+ * Our orderers and Fabric's own two kinds each get a network with one peer, and the same chaincode and clients.
  */
 import { join } from 'node:path';
+import { InvalidArgumentError, Option } from 'commander';
+import { integerParser } from '../../cli/terminal/output.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { loadPart, measureContest, type Service, withServices } from '../harness/contest.ts';
-import type { Timing } from '../harness/measure.ts';
-import type { Program } from '../harness/servers.ts';
+import { describeLoad, type Timing } from '../harness/measure.ts';
+import { compareServices, type Text } from '../harness/report.ts';
+import { findProgram, type Program } from '../harness/servers.ts';
+import {
+  rejectOtherOptions,
+  roundsOption,
+  subcommand,
+  type TimingOptions,
+  timingOf,
+  timingOptions,
+} from '../harness/subcommand.ts';
 import { startInHome } from '../harness/temporary-home.ts';
 import { ordererCountOf } from '../rest/network.ts';
 import { planGatewayLoad } from './gateway-load.ts';
 import { createNetwork, hostOrderers } from './network.ts';
 import { startPeer } from './peer.ts';
-import type { FabricPrograms } from './programs.ts';
+
+/** Fabric's own programs are no part of this project, and the user names their place. */
+export type FabricPrograms = { readonly peer: Program; readonly orderer: Program };
+
+const descriptions = { peer: 'a `peer` of Fabric', orderer: 'an `orderer` of Fabric' };
+
+/** Throws a Failure unless `path` is this program. */
+export function findFabricProgram(
+  option: string,
+  path: string,
+  name: keyof FabricPrograms,
+): Promise<Program> {
+  const expected = { name: descriptions[name], argument: 'version', environment: process.env };
+  return findProgram(option, path, { ...expected, pattern: /^ Version: (\S+)/m });
+}
+
+/** Throws a Failure unless the folder has both. */
+export async function findFabricPrograms(option: string, folder: string): Promise<FabricPrograms> {
+  const find = (name: keyof FabricPrograms) => findFabricProgram(option, join(folder, name), name);
+  return { peer: await find('peer'), orderer: await find('orderer') };
+}
 
 /** Our orderers come first. */
 function servicesWithPeer({ peer, orderer }: FabricPrograms): Service[] {
@@ -60,3 +91,58 @@ export async function measureThroughPeer(
   });
   return clientCounts.map((clients, part) => ({ clients, results: results[part]! }));
 }
+
+type Options = TimingOptions & {
+  readonly fabricPrograms: string;
+  readonly clients: readonly number[];
+  readonly rounds: number;
+};
+
+export const defaultClientCounts = [1, 16, 256];
+/** With Fabric's sample settings, a Gateway serves 500 requests at a time. */
+const parseClientCount = integerParser(1, 500);
+
+export const describeClients = (count: number): string =>
+  count === 1 ? 'one client' : `${count} clients`;
+
+function parseClientCounts(text: string): number[] {
+  const counts = text.split(',').map((each) => parseClientCount(each));
+  if (new Set(counts).size === counts.length) return counts;
+  throw new InvalidArgumentError('It has a number twice.');
+}
+
+async function measure(options: Options) {
+  const { fabricPrograms, clients, rounds } = options;
+  const programs = await findFabricPrograms('--fabric-programs', fabricPrograms);
+  const loads = await measureThroughPeer(programs, clients, timingOf(options), rounds);
+  return { peer: programs.peer.version, rounds, loads };
+}
+
+function describe({ peer, loads }: Awaited<ReturnType<typeof measure>>): Text {
+  const table = loads.flatMap(({ clients, results }) =>
+    compareServices(
+      describeLoad(`${describeClients(clients)}, tx/s`, (figures) => figures),
+      results,
+    ),
+  );
+  return { lines: [['peer', `Fabric ${peer}`]], table };
+}
+
+export const peerCommand = subcommand('peer', {
+  description:
+    "measure the transactions that a peer of Hyperledger Fabric commits, with our orderers and with Fabric's own for BFT and Raft; this takes about five minutes",
+  examples: ['verbatim bench peer --fabric-programs fabric-samples/bin'],
+  options: [
+    new Option(
+      '--fabric-programs <folder>',
+      "the folder with Fabric's `peer` and `orderer`",
+    ).makeOptionMandatory(),
+    new Option('--clients <list>', 'numbers of concurrent clients, separated by commas')
+      .argParser(parseClientCounts)
+      .default(defaultClientCounts),
+    ...timingOptions({ duration: 3, warmup: 20 }),
+    roundsOption().default(3),
+  ],
+  measure,
+  describe,
+}).hook('preAction', rejectOtherOptions);

@@ -42,6 +42,14 @@ export class Histogram {
     this.#add(Math.round(ms * 1000), 1);
   }
 
+  /** Records the duration of this action, and returns its result. */
+  async time<T>(action: () => Promise<T>): Promise<T> {
+    const startMs = performance.now();
+    const result = await action();
+    this.record(performance.now() - startMs);
+    return result;
+  }
+
   /** `other` may be a copy from another process. */
   add(other: Pick<Histogram, 'counts'>): void {
     for (const [bucket, count] of other.counts.entries()) this.counts[bucket]! += count;
@@ -64,6 +72,10 @@ export class Histogram {
   mean(): number {
     const micros = this.counts.reduce((sum, count, bucket) => sum + count * microsOf(bucket), 0);
     return micros / 1000 / Math.max(1, this.count);
+  }
+
+  figures() {
+    return { p50Ms: this.percentile(0.5), meanMs: this.mean(), p99Ms: this.percentile(0.99) };
   }
 
   summary(): Summary {

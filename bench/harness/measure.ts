@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../base/failure.ts';
 import { type Counts, Results } from './load.ts';
 import { type LoadPlans, type LoadProcesses, withLoad } from './load-processes.ts';
-import { formatCount, showProgress } from './report.ts';
+import { formatCount, type Row, showProgress } from './report.ts';
 import { residentBytes, startClock, startThreadClock } from './usage.ts';
 
 export type Timing = {
@@ -120,11 +120,22 @@ export function figuresOf({ transactions, latencies, ...usage }: Measurement) {
     cpuMicros: usage.cpuMicros / transactions,
     loadCpuMicros: usage.loadCpuMicros / transactions,
     busiestThreadMicros: (usage.busiestThreadMicros ?? 0) / transactions,
-    p50Ms: latencies.percentile(0.5),
-    meanMs: latencies.mean(),
-    p99Ms: latencies.percentile(0.99),
+    ...latencies.figures(),
     /** Of the largest process of the service. */
     residentMiB: usage.residentBytes / 2 ** 20,
     signedLate: usage.signedLate,
   };
 }
+
+/** The rows of one load in a table of `compareServices`. The first has the rate. */
+export const describeLoad = <Report = LoadFigures>(
+  title: string,
+  read: (report: Report) => LoadFigures,
+): Row<Report>[] => [
+  [title, (report) => read(report).perSecond],
+  ['  CPU, µs for each', (report) => read(report).cpuMicros],
+  ['  the same, load generator', (report) => read(report).loadCpuMicros],
+  ['  p50, ms', (report) => read(report).p50Ms],
+  ['  mean, ms', (report) => read(report).meanMs],
+  ['  p99, ms', (report) => read(report).p99Ms],
+];

@@ -25,6 +25,7 @@ export type RunningService = {
 
 export type Program = { readonly file: string; readonly version: string };
 
+/** `isReady` may reject while the server does not listen yet. */
 export type Server = Omit<LaunchedProgram, 'detached'> & { isReady(): Promise<boolean> };
 
 const versionTimeoutMs = 30_000;
@@ -69,7 +70,7 @@ export async function startServers(
   }
   const findPids = () => servers.map(({ name, folder }) => requirePid(name, folder));
   for (const { name, isReady } of servers)
-    await waitUntil(`${name} is not ready`, () => findPids() && isReady());
+    await waitUntil(`${name} is not ready`, () => findPids() && isReady().catch(() => false));
   return findPids();
 }
 

@@ -70,9 +70,7 @@ async function measureLatency(find: (key: Buffer) => Promise<unknown>, presentKe
   const durations = new Histogram();
   for (let lookup = 0; lookup < lookupsPerKind; lookup++) {
     const key = presentKeys?.() ?? randomBytes(64);
-    const startMs = performance.now();
-    const result = await find(key);
-    durations.record(performance.now() - startMs);
+    const result = await durations.time(() => find(key));
     assert.equal(result !== undefined, presentKeys !== undefined);
   }
   return durations.summary();

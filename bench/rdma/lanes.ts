@@ -17,10 +17,9 @@ import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { type Provider, transportHost } from '../../cli/network/home.ts';
 import { integerParser, providerOption } from '../../cli/terminal/output.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
-import { durationSeconds } from '../harness/common-options.ts';
 import { withLoad } from '../harness/load-processes.ts';
 import { figuresOf, type LoadFigures, measureLoad } from '../harness/measure.ts';
-import { subcommand } from '../harness/subcommand.ts';
+import { durationSeconds, subcommand } from '../harness/subcommand.ts';
 import { withHome } from '../harness/temporary-home.ts';
 import type { Plan } from './lanes-replica.ts';
 

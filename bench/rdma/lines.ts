@@ -6,11 +6,10 @@
 import { join } from 'node:path';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { integerParser } from '../../cli/terminal/output.ts';
-import { durationSeconds } from '../harness/common-options.ts';
 import { Histogram } from '../harness/histogram.ts';
 import { type LoadProcesses, withLoad } from '../harness/load-processes.ts';
 import { formatCount, type Line, showProgress } from '../harness/report.ts';
-import { subcommand } from '../harness/subcommand.ts';
+import { durationSeconds, subcommand } from '../harness/subcommand.ts';
 import { withHome } from '../harness/temporary-home.ts';
 import { startClock } from '../harness/usage.ts';
 import {

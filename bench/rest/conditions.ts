@@ -1,23 +1,24 @@
 /** The conditions under which a REST network is measured. Its report contains them. */
 import type { FaultModelName } from '../../ledger/fault-model.ts';
-import type { Confinement } from '../harness/one-core.ts';
 import { formatCount, type Line } from '../harness/report.ts';
 import type { LoadOptions } from '../harness/request-load.ts';
+import type { BenchNetworkOptions } from './network.ts';
 import type { Wait } from './submissions.ts';
 
-export type Conditions = {
-  readonly cores: number;
+/** Those of the options of a network that stay as they are given. */
+export type Settings = Pick<
+  BenchNetworkOptions,
+  'writers' | 'pollUs' | 'workers' | 'keys' | 'bindToCore' | 'oneCore'
+> & {
   readonly faultModel: FaultModelName;
+  readonly fastPath: boolean;
+};
+
+export type Conditions = Settings & {
+  readonly cores: number;
   readonly orderers: number;
-  readonly writers: 'anyone' | 'listed';
   readonly durability: string;
   readonly provider: string;
-  readonly fastPath: boolean;
-  readonly pollUs?: number;
-  readonly workers?: number;
-  readonly keys?: number;
-  readonly bindToCore?: boolean;
-  readonly oneCore?: Confinement;
 };
 
 export type Submissions = LoadOptions & { readonly wait: Wait };

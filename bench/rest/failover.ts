@@ -77,9 +77,7 @@ async function failPrimaries(
     certifiedIds.push(...transactionIdsOf(submission.body));
     const exited = victims.find((id) => !supervisor.signal(id, signals[mode]));
     if (exited !== undefined) throw new Failure('failed', `Orderer ${exited} exited unexpectedly.`);
-    const startMs = performance.now();
-    await sender.sendUntilConfirmed(submission);
-    durations.record(performance.now() - startMs);
+    await durations.time(() => sender.sendUntilConfirmed(submission));
     sender.stop();
     if (mode === 'kill-primary') await start(victims);
     else for (const id of victims) supervisor.signal(id, 'SIGCONT');

@@ -317,15 +317,17 @@ t.test('sweep: has a row for each number of clients and service, with ratios', a
 t.test('bench report: prints the other tables if one fails, and then fails', async (t) => {
   const printed: string[] = [];
   const content = { header: ['a', 'b'], rows: [['1', '2']], note: 'A note.' };
-  const tables = [
-    { name: 'default', title: 'First', measure: () => Promise.reject(new Error('no server')) },
-    { name: 'fabric', title: 'Second', measure: async () => content },
-  ] as const;
+  const measure = async () => content;
+  const tables = {
+    default: () => Promise.reject(new Error('no server')),
+    start: measure,
+    proofs: measure,
+  };
   await t.rejects(
-    printTables(tables, (text) => printed.push(text)),
-    /The table `default` was not measured: no server/,
+    printTables(tables, ['proofs', 'peer', 'default'], (text) => printed.push(text)),
+    { kind: 'failed', message: /`default`.*no server/ },
   );
-  t.strictSame(printed, ['\n### Second\n\n| a | b |\n|---|---|\n| 1 | 2 |\n\nA note.']);
+  t.strictSame(printed, ['\n### Proofs\n\n| a | b |\n|---|---|\n| 1 | 2 |\n\nA note.']);
 });
 
 t.test('plot: has logarithmic axes, and escapes the names of its curves', async (t) => {

@@ -14,7 +14,7 @@ import { serveChaincode } from '../../bench/fabric/chaincode.ts';
 import { openLoad } from '../../bench/fabric/gateway-load.ts';
 import { chaincodePortOf, clientIdentity, createNetwork } from '../../bench/fabric/network.ts';
 import { writePeerFiles } from '../../bench/fabric/peer.ts';
-import { findFabricPrograms } from '../../bench/fabric/programs.ts';
+import { findFabricPrograms } from '../../bench/fabric/through-peer.ts';
 import { Results } from '../../bench/harness/load.ts';
 import { blockFile } from '../../cli/fabric/home.ts';
 import { createdOrganisations, peerEnvironment } from '../../cli/fabric/peer-environment.ts';

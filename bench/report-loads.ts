@@ -1,0 +1,167 @@
+/** The tables of `verbatim bench report` that have the rate, latency and CPU time of each load. */
+import { findContenders, type Run } from './contenders.ts';
+import { type Service as CoordinationService, measureRounds } from './coordination/bench.ts';
+import { nodeData } from './coordination/frames.ts';
+import { measureFabric, measureStartSeconds } from './fabric/bench.ts';
+import {
+  defaultClientCounts,
+  describeClients,
+  type FabricPrograms,
+  measureThroughPeer,
+} from './fabric/through-peer.ts';
+import { loadPart, measureContest, type Service, withServices } from './harness/contest.ts';
+import type { LoadFigures } from './harness/measure.ts';
+import { formatNumber } from './harness/report.ts';
+import type { Turn } from './harness/request-load.ts';
+import type { Program } from './harness/servers.ts';
+import type { TimingOptions } from './harness/subcommand.ts';
+import type { ContenderOptions } from './options.ts';
+
+/** The warm-up is that of each service. Its loads divide it. */
+export type TableOptions = TimingOptions & { readonly rounds: number };
+
+export type Content = {
+  readonly header: string[];
+  readonly rows: string[][];
+  readonly note?: string;
+};
+
+export const oneClient: Turn = { clients: 1 };
+export const lists: Turn = { clients: 32, perRequest: 100 };
+
+const header = ['load', 'service', 'per second', 'p50, ms', 'mean, ms', 'p99, ms', 'CPU, µs'];
+
+/** The rows of one load: one for each service. Missing figures stay empty. */
+function loadRows<Result extends { readonly service: string }>(
+  label: string,
+  results: readonly Result[],
+  read: (result: Result) => Partial<LoadFigures>,
+): string[][] {
+  return results.map((result, index) => {
+    const { perSecond, p50Ms, meanMs, p99Ms, cpuMicros } = read(result);
+    const cells = [perSecond, p50Ms, meanMs, p99Ms, cpuMicros].map((each) => formatNumber(each, 3));
+    return [index === 0 ? label : '', result.service, ...cells];
+  });
+}
+
+export async function measureDefault(
+  run: Run,
+  contenders: readonly Service[],
+  options: TableOptions,
+): Promise<Content> {
+  const unsigned = await findContenders({ ...run, writers: 'anyone' }, {});
+  return withServices([...contenders, ...unsigned], async (targets) => {
+    const compared = targets.slice(0, -1);
+    const [ours, oursUnsigned] = [targets.slice(0, 1), targets.slice(-1)];
+    const { duration } = options;
+    const parts = [
+      loadPart(compared, 'one client', oneClient, duration),
+      loadPart(compared, '50 per second, at fixed times', { clients: 4, rate: 50 }, duration),
+      loadPart(compared, '16 clients', { clients: 16 }, duration),
+      loadPart(compared, '256 clients', { clients: 256 }, duration),
+      loadPart(oursUnsigned, 'one client, `writers`: `anyone`', oneClient, duration),
+      loadPart(ours, `${lists.clients} clients with lists of ${lists.perRequest}`, lists, duration),
+    ];
+    // This table has twice as many loads as the others.
+    const results = await measureContest(parts, options.rounds, 2 * options.warmup);
+    const rows = parts.flatMap(({ name }, part) =>
+      loadRows(name, results[part]!, (figures) => figures),
+    );
+    const [ofLists] = results.at(-1)!;
+    const note = `With lists, the largest orderer used ${Math.round(ofLists!.residentMiB)} MiB of memory.`;
+    return { header, rows, note };
+  });
+}
+
+const lightRate = 20;
+/** The light load runs once, for this multiple of the duration of other measurements. */
+const lightDurations = 10;
+
+/** Each measurement gets a new service, which has had no load before. */
+export async function measureColdStarts(
+  run: Run,
+  others: ContenderOptions,
+  { duration, rounds }: TableOptions,
+): Promise<Content> {
+  const measureRows = async (name: string, rate: number | null, seconds: number, times: number) => {
+    const contenders = await findContenders({ ...run, connections: 1, rate }, others);
+    const measure = (service: Service) =>
+      withServices([service], ([target]) =>
+        loadPart([target!], name, oneClient, seconds, 0).measure(target!),
+      );
+    const [results] = await measureContest([{ name, contenders, measure }], times);
+    return loadRows(name, results!, (figures) => figures);
+  };
+  const lightSeconds = lightDurations * duration;
+  const lightLabel = `${lightRate} per second, in the first ${formatNumber(lightSeconds, 3)} s`;
+  const rows = [
+    ...(await measureRows('one client, in the first second', null, 1, rounds)),
+    ...(await measureRows(lightLabel, lightRate, lightSeconds, 1)),
+  ];
+  return { header, rows };
+}
+
+const startedChannels = 50;
+
+export async function measureAsFabric(
+  fabric: Program | undefined,
+  options: TableOptions,
+): Promise<Content> {
+  const kinds = ['single', 'gateway', 'stream', 'stream-all'] as const;
+  const { results } = await measureFabric(
+    { faultModel: 'byzantine', channels: 0, kinds, ...(fabric && { compare: fabric.file }) },
+    { warmupSeconds: options.warmup / 3, seconds: options.rounds * options.duration },
+  );
+  const named = results.map((each, index) =>
+    index === 0 ? each : { ...each, service: `Fabric ${fabric?.version}` },
+  );
+  // Fabric's orderers answer a broadcast before they order it, so only the time until delivery is comparable.
+  const withoutLatency = ({ perSecond, cpuMicros }: LoadFigures) => ({ perSecond, cpuMicros });
+  const rows = [
+    ...loadRows('one client, until delivery', named, ({ single }) => single),
+    ...loadRows('64 clients that send to all orderers', named, ({ gateway }) =>
+      withoutLatency(gateway!),
+    ),
+    ...loadRows('one stream with 512 unanswered', named, ({ stream }) => withoutLatency(stream)),
+    ...loadRows('a stream to each orderer, 3,000 unanswered', named, (each) =>
+      withoutLatency(each['stream-all']!),
+    ),
+  ];
+  const startSeconds = formatNumber(await measureStartSeconds(startedChannels), 2);
+  const notes = [
+    `Started together with ${startedChannels} channels, our four orderers were ready after ${startSeconds} s.`,
+    results.some(({ signedLate }) => signedLate > 0) &&
+      'The load had to sign during a measurement, which lowered its rate. Use a longer `--warmup`.',
+  ];
+  return { header, rows, note: notes.filter(Boolean).join(' ') };
+}
+
+/** It has one long round in place of several, because each turn of Raft waits for some blocks of 2 s. */
+export async function measurePeer(
+  programs: FabricPrograms,
+  options: TableOptions,
+): Promise<Content> {
+  // A peer passes on few transactions, so the orderers need longer to compile their code.
+  const timing = { warmupSeconds: 2 * options.warmup, seconds: options.rounds * options.duration };
+  const loads = await measureThroughPeer(programs, defaultClientCounts, timing, 1);
+  const rows = loads.flatMap(({ clients, results }) =>
+    loadRows(describeClients(clients), results, (figures) => figures),
+  );
+  return { header, rows };
+}
+
+export async function measureCoordination(
+  services: readonly CoordinationService[],
+  options: TableOptions,
+): Promise<Content> {
+  const loads = ['writes', 'reads', 'loneWrite'] as const;
+  const timing = { warmupSeconds: options.warmup / loads.length, seconds: options.duration };
+  const run = { ...timing, rounds: options.rounds, dataBytes: nodeData.length };
+  const results = await measureRounds(services, loads, run);
+  const rows = [
+    ...loadRows('`setData`, one client', results, ({ loneWrite }) => loneWrite),
+    ...loadRows('`setData`, 64 clients', results, ({ writes }) => writes),
+    ...loadRows('`getData`, 64 clients', results, ({ reads }) => reads),
+  ];
+  return { header, rows };
+}
