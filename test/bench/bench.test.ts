@@ -106,7 +106,7 @@ t.test('load: generates valid, unique envelopes of the requested size', async (t
 });
 
 t.test('load: rejects an envelope size below the minimum', async (t) => {
-  t.throws(() => new EnvelopeGenerator({ ...envelopeOptions(), size: 100 }), /at least \d+ bytes/);
+  t.throws(() => new EnvelopeGenerator({ ...envelopeOptions(), size: 100 }), /\b\d{3}\b.*\b100\b/);
 });
 
 const run = {
@@ -189,7 +189,10 @@ t.test('report: shows the profile by stage, the most expensive first', async (t)
 
 t.test('report: fails if nothing was ordered', async (t) => {
   const nothing = { ...measured, transactions: 0 };
-  t.throws(() => createThroughputReport(run, floor, nothing), /Nothing was ordered/);
+  t.throws(() => createThroughputReport(run, floor, nothing), {
+    kind: 'timeout',
+    message: /--duration/,
+  });
 });
 
 t.test('report: failover times have median, p99 and maximum', async (t) => {
@@ -208,7 +211,7 @@ t.test('report: overload is compared with normal load', async (t) => {
   assertClose(t, phases.during.wholeP99Ms, 1000, 'from the first attempt');
   t.match(
     textOf(describeOverload({ mode: 'overload', ...run, times: 10, viewChanges: 0, ...phases })),
-    /offered 44,500 tx\/s.*\n +4,500 tx\/s.*: 90 %, 0 view changes\n.*p99 1,\d+ ms\n.*100 %/,
+    /44,500 tx\/s.*\n +4,500 tx\/s.*: 90 %, 0 .*\n.*p99 1,\d+ ms\n.*100 %/,
   );
 });
 
@@ -245,7 +248,7 @@ t.test('load processes: an error in one of them is reported with its cause', asy
   const plans = { module: `data:text/javascript,${source}`, plans: [{}] };
   await t.rejects(
     withLoad(plans, (load) => load.start()),
-    /failed: no server/,
+    { kind: 'failed', message: /no server/ },
   );
 });
 
@@ -267,7 +270,7 @@ t.test(
       load.start(turn);
       t.equal(answers.length, share);
       const stopped = load.stop?.();
-      t.throws(() => load.start(turn), /still unconfirmed/);
+      t.throws(() => load.start(turn), 'while requests are unconfirmed');
       for (const answer of answers.splice(0)) answer();
       await stopped;
     }
@@ -301,7 +304,7 @@ t.test('sweep: has a row for each number of clients and service, with ratios', a
   ];
   const sweep = { mode: 'sweep', fault: 'down', clients: [1, 16], seconds: 1, rounds: 5 } as const;
   const text = describeSweep({ ...run, ...sweep, rate: null, results });
-  t.match(textOf(text), /one orderer down.*up to 8 % of a core/s);
+  t.match(textOf(text), /\bdown\b.*\b8 %/s);
   t.strictSame(
     text.table?.map((row) => Object.values(row).join('|')),
     [

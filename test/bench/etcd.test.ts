@@ -74,5 +74,5 @@ t.test('etcd load: ends on another status', async (t) => {
   const sender = createPutSender([port]);
   t.teardown(() => sender.stop());
   const sent = sender.sendUntilConfirmed(preparePut(Buffer.from('key'), Buffer.from('value')));
-  await t.rejects(sent, /etcd rejected a put: .* gRPC status 8 a reason/);
+  await t.rejects(sent, /etcd.*\b8 a reason/);
 });

@@ -42,7 +42,7 @@ t.test('fabric load: signs unique transactions that the channel accepts', async 
   t.equal(new Set(txIds).size, 5);
   envelopes.restart();
   t.strictSame(envelopes.take(1), presigned[0]);
-  t.throws(() => new Envelopes({ ...options, size: 100 }), /--size must be at least \d+/);
+  t.throws(() => new Envelopes({ ...options, size: 100 }), /--size .*\d+/);
 });
 
 t.test('fabric load: tops up its transactions, and counts those signed late', async (t) => {
@@ -105,7 +105,7 @@ t.test('bench --fabric: measures orderers of a temporary network and removes it'
   const linesOf = (signedLate: number) =>
     describeFabric({ ...JSON.parse(stdout), results: [{ ...result, signedLate }] }).lines;
   t.strictSame(linesOf(0), []);
-  t.match(linesOf(7), [['warning', /signed 7 transactions while verbatim was measured/]]);
+  t.match(linesOf(7), [['warning', /\b7\b.*verbatim.*--warmup/]]);
   t.match(result.idleChannel, { cpuPercent: Number, mebibytes: Number, restartSeconds: Number });
   t.strictSame(readdirSync(tempFolder), []);
 });

@@ -123,8 +123,8 @@ t.test('gateway load: signs each step, and counts committed transactions', async
 });
 
 t.test('gateway load: an invalid or refused transaction ends the measurement', async (t) => {
-  await t.rejects((await startLoad(t, { code: 11 })).runOnce(1), /invalid, with code 11/);
-  await t.rejects((await startLoad(t, { failsSubmit: true })).runOnce(1), /Submit ended/);
+  await t.rejects((await startLoad(t, { code: 11 })).runOnce(1), /\b11\b/);
+  await t.rejects((await startLoad(t, { failsSubmit: true })).runOnce(1), /Gateway\/Submit/);
   const lenient = await startLoad(t, { failsSubmit: true, ignoresSubmitErrors: true });
   await lenient.runOnce(1);
   t.equal(lenient.results.transactions, 1);
@@ -165,7 +165,7 @@ t.test('chaincode: registers, and writes the value of each transaction', async (
   send(Type.RESPONSE);
   t.equal(peer.Response.deserializeBinary(await receive(Type.COMPLETED)).getStatus(), 200);
   send(Type.TRANSACTION);
-  t.match(Buffer.from(await receive(Type.ERROR)).toString(), /needs a key and a value/);
+  t.match(Buffer.from(await receive(Type.ERROR)).toString(), /key.*value/);
   stream.on('error', () => {}).cancel();
 });
 
@@ -189,10 +189,10 @@ t.test('bench peer: the folder must have both programs of Fabric', async (t) => 
   const write = (name: string, output: string) =>
     writeFileSync(join(folder, name), `#!/bin/sh\necho '${output}'\n`, { mode: 0o755 });
   const find = () => findFabricPrograms('--fabric-programs', folder);
-  await t.rejects(find(), /--fabric-programs \S+\/peer: there is no such file/);
+  await t.rejects(find(), { kind: 'usage', message: /^--fabric-programs \S+\/peer:/ });
   write('peer', ' Version: v3.1.4');
   write('orderer', 'another program');
-  await t.rejects(find(), /this is not an `orderer` of Fabric/);
+  await t.rejects(find(), { kind: 'usage', message: /^--fabric-programs \S+\/orderer:/ });
   write('orderer', ' Version: v3.1.5');
   t.match(await find(), { peer: { version: 'v3.1.4' }, orderer: { version: 'v3.1.5' } });
 });

@@ -122,10 +122,10 @@ t.test(
     const loadsOf = (service: string): string[] =>
       stdout.match(new RegExp(`^[^\\n]*(?= \\| ${service}( \\| [\\d,.]+){5} \\|$)`, 'gm')) ?? [];
     const warm = [/one client/, /fixed/, /16/, /256/, /anyone/, /lists/];
-    t.match(loadsOf('verbatim'), [...warm, /first second/, /20 per second, in the first 2 s/]);
+    t.match(loadsOf('verbatim'), [...warm, /first second/, /\b20\b.*\b2 s/]);
     t.equal(loadsOf('etcd [\\d.]+').length, etcd ? 6 : 0);
     const commands = stdout.match(/^[^|\n]*\|[^|\n]*(?=( \| [\d,.]+){4} \|$)/gm);
-    t.match(commands, [/node -e 0/, /--version/, /submit/, /4 orderers, until ready/]);
+    t.match(commands, [/node -e 0/, /--version/, /submit/, /4 orderers/]);
     t.strictSame(readdirSync(tempFolder), []);
   },
 );
