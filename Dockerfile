@@ -15,7 +15,7 @@ WORKDIR /source
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts --include=dev
 COPY . .
-RUN node deploy/setup.mjs native pkcs11 javascript --project package && sh deploy/container/add-verbatim.sh /application
+RUN node deploy/setup.mjs native pkcs11 javascript --project distribution && sh deploy/container/add-verbatim.sh /application
 
 FROM scratch AS system
 LABEL org.opencontainers.image.title="Verbatim" \

@@ -111,7 +111,7 @@ function packPackage(source, target, platforms) {
   // `prepack` does this, too, but npm leaves it out for a user who has set `ignore-scripts`.
   outputOf(
     'node',
-    ['deploy/setup.mjs', 'packages', 'javascript', 'packaged', '--project=package'],
+    ['deploy/setup.mjs', 'packages', 'javascript', 'packaged', '--project=distribution'],
     source,
   );
   outputOf('npm', ['pack', '--ignore-scripts', '--pack-destination', target], source);

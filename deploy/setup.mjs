@@ -269,7 +269,7 @@ async function javascript(names) {
   if (unknown) throw new SetupError(`There is no project "${unknown}" in projects/.`);
   const projects = withReferences(names.map(fileOf));
   const isCompiled = await compile([...projects]);
-  if (!projects.has(fileOf('package'))) return;
+  if (!projects.has(fileOf('distribution'))) return;
   if (isCompiled) {
     const types = join(root, 'package/index.d.ts');
     joinDeclarations(join(out, 'declarations'), 'package/node.d.ts', types);
@@ -336,8 +336,8 @@ async function main() {
   }
   const { positionals: named, values } = parseArgs({
     allowPositionals: true,
-    // The tests of the package refer to all other projects.
-    options: { project: { type: 'string', multiple: true, default: ['tests/package'] } },
+    // The tests of the distribution refer to all other projects.
+    options: { project: { type: 'string', multiple: true, default: ['tests/distribution'] } },
   });
   const steps = { packages, runner, native, pkcs11, javascript, packaged };
   const unknown = named.find((name) => !Object.hasOwn(steps, name));
