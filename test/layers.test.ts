@@ -362,6 +362,21 @@ t.test('layers: a folder imports only folders below it, and only those of its ru
   );
 });
 
+t.test('layers: no two top-level folders import each other', async (t) => {
+  const topOf = (path: string): string => path.split('/')[0]!;
+  const pairs = new Set(
+    all.flatMap(({ path, imports }) =>
+      imports.filter(({ kind }) => kind !== 'start').map(({ to }) => `${topOf(path)} ${topOf(to)}`),
+    ),
+  );
+  t.ok(pairs.has('orderer ledger'));
+  const isMutual = (pair: string): boolean => {
+    const [from, to] = pair.split(' ');
+    return from !== to && pairs.has(`${to} ${from}`);
+  };
+  t.strictSame([...pairs].filter(isMutual), []);
+});
+
 t.test('layers: no circular imports between files, type imports included', async (t) => {
   const sourceByPath = new Map(all.map((source) => [source.path, source]));
   const finished = new Set<string>();
