@@ -39,8 +39,11 @@ import type { PeerId, PeerInfo } from './transport.ts';
  * so a flood cannot end them.
  */
 const incomingMax = 64;
-/** Time limit of a handshake. */
-const handshakeHeartbeatsMax = 8;
+/**
+ * Time limit of a handshake. Orderers that start together make all their handshakes at once, so each takes time in
+ * proportion to their number. Under a fixed limit, all of them would fail on a busy machine, and so would every repetition.
+ */
+const handshakeHeartbeatsMax = (orderers: number): number => Math.max(8, orderers);
 /**
  * The last message of a handshake is padded to this length: more than two full packets of Ethernet.
  * If large packets are lost on the way, no connection is established that would carry votes and no
@@ -164,7 +167,7 @@ export class PendingConnections {
     this.#answers = 0;
     for (const [connectionId, connection] of this.#connections) {
       connection.heartbeats += 1;
-      if (connection.heartbeats <= handshakeHeartbeatsMax) continue;
+      if (connection.heartbeats <= handshakeHeartbeatsMax(this.#identity.keys.length)) continue;
       const isRegionLost = connection.awaited === 'region' && connection.handshake!.hasVersions;
       this.reject(connectionId, isRegionLost ? lostPackets : undefined);
     }
