@@ -86,7 +86,7 @@ function* longRuns(): Generator<[string, Run]> {
     { cases: [{}, allLowest], idleChannels: channelsMax - 2, orderers: 2 },
   ];
   // So many processes on one machine need longer than the default for a decision.
-  const variables = { VERBATIM_TICK_MS: '100', VERBATIM_VIEW_TIMEOUT_MS: '20000' };
+  const variables = { VERBATIM_TICK_MS: '500', VERBATIM_VIEW_TIMEOUT_MS: '60000' };
   const most = { orderers: consentersMax, variables };
   yield ['the most orderers', { ...most, cases: [allLowest] }];
   yield ['the most members', { ...most, cases: [{ window: 1 }], hasMembers: true }];

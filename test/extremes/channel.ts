@@ -182,7 +182,9 @@ export class ExtremeChannel {
 
   /** Resolves when all orderers have the same chain, and this holds for each of them. */
   async waitForAll(holds: (chain: Awaited<ReturnType<Client['chain']>>) => boolean = () => true) {
-    for (const endMs = performance.now() + patienceMs; ; await sleep(50)) {
+    // Each round asks every orderer, which many of them on one machine can afford only rarely.
+    const pauseMs = this.#clients.length ** 2;
+    for (const endMs = performance.now() + patienceMs; ; await sleep(Math.max(50, pauseMs))) {
       const chains = await Promise.all(this.#clients.map((client) => client.chain()));
       if (chains.every((chain) => chain.tip === chains[0]!.tip && holds(chain))) return;
       const states = chains.map(({ oldest, height }) => `${oldest} to ${height}`);

@@ -180,6 +180,7 @@ async function startChannels(t: Test, run: Run) {
       const addresses = { api: urls[at]!, transport: new URL(urls[at]!).host };
       return withCard(result, id, cardOf(nodeCrypto, party, { addresses }), true);
     }, agreedPartOf(config));
+    await channels[0]!.waitUntilConnected();
     await channels[0]!.agree(changeOf(config, agreed));
   }
   return { network, channels, start };
