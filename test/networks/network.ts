@@ -29,8 +29,8 @@ export type Place = {
 export type TestNetworkOptions = Partial<Omit<NetworkOptions, 'basePort'>>;
 
 /** A place without a network, for tests that create theirs with the commands. */
-export async function reservePlace(owner: Owner): Promise<Place> {
-  const basePort = await reserveBasePort(owner);
+export async function reservePlace(owner: Owner, orderers?: number): Promise<Place> {
+  const basePort = await reserveBasePort(owner, orderers);
   const folder = await mkdtemp(join(tmpdir(), 'verbatim-'));
   const home = join(folder, 'home');
   const program = join(import.meta.dirname, 'remove-network.js');
@@ -54,7 +54,7 @@ export async function createNetwork(
   owner: Owner,
   options: TestNetworkOptions = {},
 ): Promise<Network> {
-  const { home, basePort } = await reservePlace(owner);
+  const { home, basePort } = await reservePlace(owner, options.orderers);
   const { faultModel = 'byzantine' } = options;
   return initNetwork(home, {
     channel: 'main',

@@ -9,7 +9,7 @@ import { acquireLock } from '../../cli/machine/processes.ts';
 /** A test, or whatever else can call a function when it ends. */
 export type Owner = { teardown(close: () => unknown): void };
 
-const orderersMax = 16;
+const usualOrderersMax = 16;
 /** An orderer's ports lie this far above its first one, and the last is left to the test. */
 const offsets = [0, 100, 200, 300, 400];
 
@@ -18,24 +18,28 @@ const offsets = [0, 100, 200, 300, 400];
  * Every other thousand is left out, because orderers on several hosts also listen 1,000 below their base port.
  */
 const basePorts = [62_000, 62_500, 64_000, 64_500].flatMap((first) =>
-  Array.from({ length: 6 }, (_, index) => first + index * orderersMax),
+  Array.from({ length: 6 }, (_, index) => first + index * usualOrderersMax),
 );
+
+/** The one range for networks with more orderers. */
+const largeBasePort = 65_000;
 
 const portsFrom = (basePort: number): number[] =>
   offsets.flatMap((offset) =>
-    Array.from({ length: orderersMax }, (_, at) => basePort + offset + at),
+    Array.from({ length: usualOrderersMax }, (_, at) => basePort + offset + at),
   );
 
 /** The ranges are taken in turn, so that a late client of one network rarely reaches the next. */
 let turn = process.pid;
 
 /**
- * Returns a base port for up to 16 orderers, of REST or Fabric. No other test gets these ports until the owner or this
+ * Returns a base port for orderers of REST or Fabric. No other test gets these ports until the owner or this
  * process has ended. Waits while all ranges are taken.
  */
-export async function reserveBasePort(owner?: Owner): Promise<number> {
+export async function reserveBasePort(owner?: Owner, orderers = 4): Promise<number> {
   for (; ; await sleep(10)) {
-    const basePort = basePorts[turn++ % basePorts.length]!;
+    const basePort =
+      orderers > usualOrderersMax ? largeBasePort : basePorts[turn++ % basePorts.length]!;
     const release = await acquireLock(`test ports ${basePort}`);
     if (release === undefined) continue;
     // Another program may listen there, such as an orderer that has outlived its test.
