@@ -12,8 +12,8 @@ usual_parts=(check test promises history search budget)
 # The long files that every run has. They guard the promises and the released formats.
 promise_tests=(
   cluster/{upgrade,released-formats,power-cuts,answered-transactions,crashes}
-  simulation/{stale-censorship,pruning,summaries,ordered-once,fault-models,null-floods,read-index,search}
-  cli/{faulty-orderers,single-url} ledger/store/damage reconfiguration/amnesia-recovery
+  simulation/{stale-censorship,pruning,summaries,ordered-once,fault-models,null-floods,read-index,search,split-restart}
+  cli/{faulty-orderers,single-url} ledger/store/damage reconfiguration/amnesia-recovery scrub/repairs
 )
 # The part `coverage` runs these.
 covered_tests=(consensus/ twins/ counter/counter)
