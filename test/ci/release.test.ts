@@ -39,9 +39,7 @@ t.test('release: needs a run of `.ci/run all` for exactly this tree', async (t) 
   checkout.write('.ci/passed-tree', `${'0'.repeat(40)}\n`);
   t.match(objectionsOf(t, checkout).join(), notPassed, 'a tree that git does not have');
   checkout.run('.ci/run all');
-  t.strictSame(objectionsOf(t, checkout), [], 'the hashes of the parts need not be committed');
-  checkout.commit();
-  t.strictSame(objectionsOf(t, checkout), [], 'and they may be');
+  t.strictSame(objectionsOf(t, checkout), []);
   checkout.write('new.txt', '');
   checkout.commit();
   t.match(objectionsOf(t, checkout).join(), /passed for a tree that differs in new\.txt\. Run it/);

@@ -54,7 +54,7 @@ export async function tryRelease(folder: string): Promise<string> {
   const files = [chartFile, dependenciesFile, packageFile].sort();
   assert.deepEqual(readdirSync(release).sort(), ['SHA256SUMS', ...files]);
   assert.equal(existsSync(join(folder, '.release')), false);
-  assert.equal(outputOf('git status --porcelain -- . :!.ci/passed'), '');
+  assert.equal(outputOf('git status --porcelain'), '');
 
   const checked = outputOf('cd release && LC_ALL=C sha256sum --check --strict SHA256SUMS');
   assert.equal(checked, files.map((name) => `${name}: OK\n`).join(''));
