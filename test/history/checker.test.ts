@@ -212,7 +212,9 @@ t.test('history: clients and checker import nothing but each other and Node', as
   t.ok(files.length > 0);
   const foreign = files.flatMap(({ path, imports }) =>
     imports.flatMap(({ to }) =>
-      /^(node:|test\/history\/|test\/support\/accusations)/.test(to) ? [] : `${path}: ${to}`,
+      /^(node:|test\/history\/|test\/support\/accusations|test\/networks\/ports)/.test(to)
+        ? []
+        : `${path}: ${to}`,
     ),
   );
   t.strictSame(foreign, []);
