@@ -23,9 +23,7 @@ t.test('runtime flags: one file sets them, and only at the start of a process', 
       .map(({ path }) => path)
       .sort();
   t.strictSame(filesWith('setFlagsFromString'), ['orderer/runtime/v8-flags.ts']);
-  const startOfGateway = 'cli/coordination/gateway-commands.ts';
-  t.strictSame(
-    filesWith('setV8Flags();').filter((path) => path !== startOfGateway),
-    ['orderer/host/process.ts'],
-  );
+  // The core's tests also run in a checkout without the command line.
+  const gateway = sources(['cli']).length > 0 ? ['cli/coordination/gateway-commands.ts'] : [];
+  t.strictSame(filesWith('setV8Flags();'), [...gateway, 'orderer/host/process.ts']);
 });
