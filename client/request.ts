@@ -267,9 +267,12 @@ export function isTemporary(error: unknown): boolean {
   );
 }
 
+/** An orderer that has stalled sends 408 although the request came in time, and one that is full sends 429. */
+const isOverloadStatus = (status: number): boolean => status === 408 || status === 429;
+
 /** An orderer that is not a consenter does not become one soon. */
 export const isTemporaryProblem = (status: number, code: string | undefined): boolean =>
-  status === 429 || (status === 503 && code !== 'not-a-consenter');
+  isOverloadStatus(status) || (status === 503 && code !== 'not-a-consenter');
 
 /** True if the orderer would reject the same request again. */
 export const isRejection = (error: unknown): error is ProblemError =>
@@ -289,7 +292,8 @@ export function groupProblems(errors: readonly ProblemError[]): ProblemError[][]
   return [...groups.values()].reverse().sort((a, b) => b.length - a.length);
 }
 
-export const isRejectionStatus = (status: number): boolean => status < 500 && status !== 429;
+export const isRejectionStatus = (status: number): boolean =>
+  status < 500 && !isOverloadStatus(status);
 
 /**
  * True if the orderer has certainly not accepted the request, so that sending it elsewhere is safe.

@@ -248,6 +248,21 @@ t.test('client: an orderer without capacity gets the transaction later', async (
   t.match(await results, [{ status: 'certified' }, [{ status: 200 }], { status: 'certified' }]);
 });
 
+t.test(
+  'client: asks again if a stalled orderer has taken the request for a slow one',
+  async (t) => {
+    const { url } = await startTestApi(t);
+    let requests = 0;
+    const timedOut = { status: 408, code: 'slow-request', detail: 'Not complete in time.' };
+    const client = new Client({
+      orderers: [url],
+      fetch: async (target, init) =>
+        ++requests === 1 ? Response.json(timedOut, { status: 408 }) : fetch(target, init),
+    });
+    t.match(await client.submit(writer.envelope('a')), { status: 'certified' });
+  },
+);
+
 t.test('submitList: submits again what was refused for lack of capacity', async (t) => {
   const list = ['a', 'b', 'c'].map((text) => writer.envelope(text));
   const [a, b, c] = list.map(transactionIdOf);
