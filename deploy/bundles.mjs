@@ -6,8 +6,8 @@
  * The compiled file of an executable is kept as `<name>.unbundled.js`, and its path gets an import of
  * the bundle. All other compiled modules stay, for the library, the tests and the benchmarks.
  */
-import { existsSync, readFileSync } from 'node:fs';
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { readFile, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { listFiles } from './addons.mjs';
@@ -51,19 +51,19 @@ export async function listModules(out, folders) {
 }
 
 /** Lets the executables load the single modules again, so that none runs a bundle of earlier code. */
-export async function leaveBundles(out) {
+export function leaveBundles(out) {
   for (const file of executables.map((module) => join(out, module))) {
-    if (moduleFileOf(file) !== file) await rename(unbundledOf(file), file);
-    await rm(unbundledOf(file), { force: true });
+    if (moduleFileOf(file) !== file) renameSync(unbundledOf(file), file);
+    rmSync(unbundledOf(file), { force: true });
   }
 }
 
-export async function useBundle(out, name) {
+export function useBundle(out, name) {
   for (const module of bundles[name].executables) {
     const file = join(out, module);
     if (moduleFileOf(file) !== file) continue;
-    await rename(file, unbundledOf(file));
-    await writeFile(file, `import '../bundles/${name}/${bundleNameOf(module)}.js';\n`);
+    renameSync(file, unbundledOf(file));
+    writeFileSync(file, `import '../bundles/${name}/${bundleNameOf(module)}.js';\n`);
   }
 }
 

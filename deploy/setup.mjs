@@ -288,7 +288,7 @@ function compile(projects) {
   const results = () => listModules(out, compiledFolders);
   const targets = projects.map((file) => relative(root, file));
   const build = async (areResultsIntact) => {
-    await leaveBundles(out);
+    leaveBundles(out);
     for (const file of await results()) {
       if (existsSync(join(root, relative(out, file).replace(/js$/, 'ts')))) continue;
       for (const each of [file, `${file}.map`]) await rm(each, { force: true });
@@ -312,7 +312,7 @@ async function bundle(name) {
   const results = () => listFiles(join(out, 'bundles', name));
   const make = () => makeBundle(out, name);
   if (await runIfChanged(name, `Bundling the ${name}`, { inputs, results }, make))
-    await useBundle(out, name);
+    useBundle(out, name);
 }
 
 async function dashboard() {

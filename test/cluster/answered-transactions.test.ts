@@ -131,8 +131,7 @@ t.test('network restart: keeps the answers of an orderer of an earlier version',
     'byzantine',
     settings,
   );
-  const { program, folder } = buildEarlierVersion();
-  t.teardown(() => rmSync(folder, { recursive: true }));
+  const program = await buildEarlierVersion(t);
   const answers = [await submit('decided')];
   await killAll();
   for (const id of [2, 3, 4]) rmSync(join(folderOf(id), 'journal'), { recursive: true });

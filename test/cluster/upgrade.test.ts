@@ -6,7 +6,7 @@
 
 import { execFile, execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
@@ -34,8 +34,7 @@ import {
 import { until } from '../support/test-api.ts';
 import { ServedChains } from './served-chains.ts';
 
-const [earlier, next] = [buildEarlierVersion(), buildNextVersion()];
-for (const { folder } of [earlier, next]) t.teardown(() => rmSync(folder, { recursive: true }));
+const nextProgram = await buildNextVersion(t);
 const buildFolder = process.env['VERBATIM_EARLIER_BUILD'];
 const build = buildFolder === undefined ? undefined : resolve(buildFolder);
 
@@ -51,7 +50,7 @@ const network = await (build
   ? createNetworkOf(build)
   : createNetwork(t, { fastPath: false, strictBlocks: false, proofs: false }));
 const ids = network.orderers;
-const earlierProgram = build ? join(build, 'out/orderer/main.js') : earlier.program;
+const earlierProgram = build ? join(build, 'out/orderer/main.js') : await buildEarlierVersion(t);
 await supervise(network).launch(ids, { detached: false, program: earlierProgram });
 await waitUntilAllVote(network);
 const chains = new ServedChains(network);
@@ -195,7 +194,7 @@ t.test(
 
 t.test('upgrade: each pair speaks the newest protocol that both know', async (t) => {
   for (const [upgraded, id] of ids.entries()) {
-    await restart(id, next.program);
+    await restart(id, nextProgram);
     const isNext = (peer: number): boolean => peer <= upgraded;
     for (const [self, selfId] of ids.entries()) {
       const expected = ids.map((_, peer) =>

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { removeBundles } from '../support/bundles.ts';
+import { leaveBundles } from '../support/bundles.ts';
 import { root } from '../support/sources.ts';
 
 /** Folders that are needed to compile the addon with a mutant. All others are linked. */
@@ -30,7 +30,7 @@ export class MutantSandbox {
         cpSync(join(root, name), join(this.home, name), { recursive: true });
       else if (name !== 'node_modules') this.#link(name);
     }
-    removeBundles(join(this.home, 'out'));
+    leaveBundles(join(this.home, 'out'));
   }
 
   /** Links a file or folder. Hidden files are left out: they record the state of the original. */

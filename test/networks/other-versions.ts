@@ -1,21 +1,24 @@
 /**
  * Copies of the compiled project that are changed into made-up other versions. The next one has a
  * field more in its status message, and sends a message of a new kind, in the way that
- * `docs/compatibility.md` asks for. The earlier one knows none of the settings with a version gate.
+ * `docs/compatibility.md` asks for. The earlier one knows none of the settings with a version gate. The patient one has
+ * slower heartbeats.
  */
 import {
   cpSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
+  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fastPathProtocolMin, newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
-import { removeBundles } from '../support/bundles.ts';
+import { leaveBundles, makeBundle, useBundle } from '../support/bundles.ts';
 import { root } from '../support/sources.ts';
+import type { Owner } from './ports.ts';
 
 export const nextProtocol = newestProtocol + 1;
 /** Logged when a message of the new kind arrives. */
@@ -100,27 +103,36 @@ const earlierChanges: readonly Change[] = [
   ['consensus/shared/wire/records', 'kind === recordKinds.suspicion', 'false'],
 ];
 
-export const buildNextVersion = () => buildVersion(nextChanges);
-export const buildEarlierVersion = () => buildVersion(earlierChanges);
+/**
+ * Peers drop an orderer that is silent for 3 s. If 64 orderers share two cores, a tenth of a second of work lasts that
+ * long, and the new handshakes then keep all of them busy for good. This version may be silent for a minute.
+ */
+const patientChanges: readonly Change[] = [
+  ['transport/handshake-budget', 'heartbeatMs = 500;', 'heartbeatMs = 10_000;'],
+];
 
-/** Returns the program of an orderer with these changes, and the folder to remove afterwards. */
-function buildVersion(changes: readonly Change[]): {
-  readonly program: string;
-  readonly folder: string;
-} {
+export const buildNextVersion = (owner: Owner) => buildVersion(owner, nextChanges);
+export const buildEarlierVersion = (owner: Owner) => buildVersion(owner, earlierChanges);
+export const buildPatientVersion = (owner: Owner) => buildVersion(owner, patientChanges);
+
+/** Returns the program of an orderer with these changes. */
+async function buildVersion(owner: Owner, changes: readonly Change[]): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'verbatim-version-'));
+  const out = join(folder, 'out');
+  owner.teardown(() => rmSync(folder, { recursive: true }));
   for (const name of readdirSync(root).filter((name) => name !== 'out' && !name.startsWith('.')))
     symlinkSync(join(root, name), join(folder, name));
-  cpSync(join(root, 'out'), join(folder, 'out'), {
+  cpSync(join(root, 'out'), out, {
     recursive: true,
-    filter: (path) => path !== join(root, 'out/test'),
+    filter: (path) => path !== join(root, 'out/test') && !path.endsWith('.d.ts'),
   });
-  removeBundles(join(folder, 'out'));
+  leaveBundles(out);
   for (const [name, was, becomes] of changes) {
-    const file = join(folder, 'out/orderer', `${name}.js`);
+    const file = join(out, 'orderer', `${name}.js`);
     const pieces = readFileSync(file, 'utf8').split(was);
     if (pieces.length !== 2) throw new Error(`${name}: occurs ${pieces.length - 1} times: ${was}`);
     writeFileSync(file, pieces.join(becomes));
   }
-  return { program: join(folder, 'out/orderer/main.js'), folder };
+  if ((await makeBundle(out, 'orderers')) === undefined) useBundle(out, 'orderers');
+  return join(out, 'orderer/main.js');
 }

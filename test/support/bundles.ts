@@ -1,11 +1,13 @@
-/** Undoes `deploy/bundles.mjs` in a copy of the compiled code. */
-import { readdirSync, renameSync } from 'node:fs';
+/** The functions of `deploy/bundles.mjs`, for tests that change a copy of the compiled code. */
 import { join } from 'node:path';
+import { root } from './sources.ts';
 
-/** The executables in `out` then load the single modules, so that a change of one takes effect. */
-export function removeBundles(out: string): void {
-  for (const file of readdirSync(out, { recursive: true, encoding: 'utf8' })) {
-    if (file.endsWith('.unbundled.js'))
-      renameSync(join(out, file), join(out, file.replace('.unbundled.js', '.js')));
-  }
-}
+type Bundles = {
+  leaveBundles(out: string): void;
+  makeBundle(out: string, name: 'orderers'): Promise<string | undefined>;
+  useBundle(out: string, name: 'orderers'): void;
+};
+
+export const { leaveBundles, makeBundle, useBundle }: Bundles = await import(
+  join(root, 'deploy/bundles.mjs')
+);
