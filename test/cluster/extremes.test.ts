@@ -9,7 +9,7 @@ import { consentersMax } from '../../ledger/config/membership.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { ExtremeChannel } from '../extremes/channel.ts';
-import { type Run, runCases } from '../extremes/network.ts';
+import { type Run, runCases, runLargestConsortium } from '../extremes/network.ts';
 import {
   allHighest,
   allLowest,
@@ -62,6 +62,12 @@ const usualRuns: Record<string, Run> = {
   "the orderer's highest settings": { cases: [allLowest], variables: highestOwn, hasMembers: true },
 };
 
+/** So many processes on one machine need longer than the default for a decision. */
+const mostOrderers = {
+  orderers: consentersMax,
+  variables: { VERBATIM_TICK_MS: '500', VERBATIM_VIEW_TIMEOUT_MS: '60000' },
+};
+
 /** The channels of one network. */
 const groupSize = 24;
 
@@ -85,11 +91,7 @@ function* longRuns(): Generator<[string, Run]> {
     'the most channels',
     { cases: [{}, allLowest], idleChannels: channelsMax - 2, orderers: 2 },
   ];
-  // So many processes on one machine need longer than the default for a decision.
-  const variables = { VERBATIM_TICK_MS: '500', VERBATIM_VIEW_TIMEOUT_MS: '60000' };
-  const most = { orderers: consentersMax, variables };
-  yield ['the most orderers', { ...most, cases: [allLowest] }];
-  yield ['the most members', { ...most, cases: [{ window: 1 }], hasMembers: true }];
+  yield ['the most orderers', { ...mostOrderers, cases: [allLowest] }];
 }
 
 t.setTimeout(0);
@@ -120,3 +122,8 @@ t.test('extremes: validation accepts the ends of each range, and nothing beyond'
 
 for (const [name, run] of [...Object.entries(usualRuns), ...(seedCount > 0 ? longRuns() : [])])
   t.test(`extremes: ${name}`, { timeout: 0 }, (t) => runCases(t, run));
+
+if (seedCount > 0)
+  t.test('extremes: the most members', { timeout: 0 }, (t) =>
+    runLargestConsortium(t, { ...mostOrderers, cases: [{ window: 0 }], hasMembers: true }),
+  );

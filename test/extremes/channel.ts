@@ -116,7 +116,12 @@ export class ExtremeChannel {
 
   /** Returns the numbers of their blocks. */
   async #order(envelopes: readonly Uint8Array[], client: Client): Promise<number[]> {
-    const items = await client.submitList(envelopes, { timeoutSeconds: 120 });
+    const submit = () => client.submitList(envelopes, { timeoutSeconds: 120 });
+    let items = await submit();
+    // The API lets no request wait for longer, and 64 orderers on one machine may need that.
+    const endMs = performance.now() + patienceMs;
+    while (items.some(({ status }) => status === 202) && performance.now() < endMs)
+      items = await submit();
     const failed = items.find(({ status }) => status !== 200);
     if (failed) assert.fail(`not certified: ${JSON.stringify(failed)}`);
     return items.map((item) => Number(item.block?.number));

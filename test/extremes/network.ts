@@ -22,6 +22,7 @@ import { changeOf } from '../../ledger/consortium/terms.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { createNetwork, kill } from '../networks/network.ts';
+import { buildPatientVersion } from '../networks/other-versions.ts';
 import { cardOf } from '../support/consortium-parties.ts';
 import { ExtremeChannel, type Keys } from './channel.ts';
 import { type Case, shortWindow } from './settings.ts';
@@ -48,7 +49,8 @@ const channelsAtOnce = 4;
 
 export async function runCases(t: Test, run: Run): Promise<void> {
   const { cases, prunedWindowMax = 16 } = run;
-  const { network, channels, start } = await startChannels(t, run);
+  const { network, channels, start, addMembers } = await startChannels(t, run);
+  if (run.hasMembers) await addMembers(channels[0]!.config.settings);
   const { window, checkpointInterval, depth } = shortWindow;
   const usual = { ...channels[0]!.config.settings, window, checkpointInterval, depth };
   const extremes = channels.map((channel, index) => channel.settingsOf(cases[index]!, usual));
@@ -117,6 +119,32 @@ export async function runCases(t: Test, run: Run): Promise<void> {
 
   for (const [index, settings] of extremes.entries())
     t.equal(failures.get(index), undefined, JSON.stringify(cases[index]), { settings });
+  expectNoFault(t, network);
+}
+
+/**
+ * The same life in fewer steps, for a consortium of the largest size. On one machine, each start and each change of its
+ * config costs minutes of handshakes.
+ */
+export async function runLargestConsortium(t: Test, run: Run): Promise<void> {
+  const program = await buildPatientVersion(t);
+  const { network, channels, start, addMembers } = await startChannels(t, run, { program });
+  const channel = channels[0]!;
+  const usual = channel.config.settings;
+  const { window, checkpointInterval, depth } = usual;
+  await addMembers(withPruning(channel, channel.settingsOf(run.cases[0]!, usual)));
+  t.equal(channel.config.consortium?.members.length, network.orderers.length);
+  const checkRepetition = await channel.orderOne();
+  await kill(...network.orderers.map((id) => home.ordererHome(network.home, id)));
+  await start({ VERBATIM_LEDGER_KEEP_DAYS: '0.000000001' });
+  await checkRepetition();
+  await prune(channel);
+  await channel.change({ ...channel.config.settings, window, checkpointInterval, depth });
+  await channel.orderOne();
+  expectNoFault(t, network);
+}
+
+function expectNoFault(t: Test, network: home.Network): void {
   const lines = network.orderers.flatMap((id) =>
     readFileSync(supervise(network).logFile(id), 'utf8').split('\n'),
   );
@@ -143,13 +171,13 @@ function withPruning(channel: ExtremeChannel, settings: ChannelSettings): Channe
   return { ...pruned, blockEnvelopesMax, batchEnvelopesMax };
 }
 
-async function startChannels(t: Test, run: Run) {
-  const { cases, orderers = 4, variables, hasMembers = false, idleChannels = 0, ...options } = run;
+async function startChannels(t: Test, run: Run, version: { program?: string } = {}) {
+  const { cases, orderers = 4, variables, idleChannels = 0, ...options } = run;
   const network = await createNetwork(t, { ...options, channel: channelName(0), orderers });
   const supervisor = supervise(network);
   const start = async (more = {}): Promise<void> => {
     const environment = { ...process.env, ...variables, ...more };
-    await supervisor.launch(network.orderers, { detached: false, environment });
+    await supervisor.launch(network.orderers, { detached: false, environment, ...version });
     // The clients of each channel wait for it, so one that cannot open hides no other result.
     await supervisor.startListening(network.orderers);
   };
@@ -161,7 +189,7 @@ async function startChannels(t: Test, run: Run) {
   const keys: Keys = {
     administrator: { identity: config.administrators[0]!, signer: signerOf('admin') },
     client: { msp: home.clientMsp, signer: signerOf('client') },
-    members: hasMembers ? network.orderers.map(() => generateSigner('ed25519').signer) : [],
+    members: run.hasMembers ? network.orderers.map(() => generateSigner('ed25519').signer) : [],
   };
   const urls = network.orderers.map((id) => home.apiUrl(network, id));
   const channels = [new ExtremeChannel(genesis, urls, keys)];
@@ -172,7 +200,7 @@ async function startChannels(t: Test, run: Run) {
     await Promise.all(urls.map((url, at) => joinChannel(url, network.orderers[at]!, block)));
     if (index > idleChannels) channels.push(new ExtremeChannel(block, urls, keys));
   }
-  if (hasMembers) {
+  const addMembers = async (settings: ChannelSettings): Promise<void> => {
     assert.equal(cases.length, 1, 'only the first channel gets members');
     const agreed = network.orderers.reduce((result, id, at) => {
       const orderer = loadIdentity(ordererKeyFile(home.ordererHome(network.home, id)));
@@ -181,7 +209,7 @@ async function startChannels(t: Test, run: Run) {
       return withCard(result, id, cardOf(nodeCrypto, party, { addresses }), true);
     }, agreedPartOf(config));
     await channels[0]!.waitUntilConnected();
-    await channels[0]!.agree(changeOf(config, agreed));
-  }
-  return { network, channels, start };
+    await channels[0]!.agree(changeOf(config, { ...agreed, settings }));
+  };
+  return { network, channels, start, addMembers };
 }
