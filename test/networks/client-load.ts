@@ -7,11 +7,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { apiUrl, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
 import { Client } from '../../client/client.ts';
-import { ProblemError } from '../../client/request.ts';
 
 const envelopesPerList = 10;
-/** Pause between two lists of a client. Keeps the chain short, since tests read all of it. */
-const paceMs = 100;
+/** Pause between two lists of a client, unless a test waits for progress. Keeps the chain short, since tests read all of it. */
+const paceMs = 500;
+const retryMs = 100;
 
 export class ClientLoad {
   /** Envelopes that were reported as certified. */
@@ -25,6 +25,8 @@ export class ClientLoad {
   /** Rejects when the clients have stopped. */
   readonly #stopped: Promise<never>;
   #isStopped = false;
+  /** The number of certified lists up to which each client makes no pause. */
+  #targets: readonly number[] = [];
 
   /** `onSend` is called with each envelope before it is submitted. */
   constructor(network: Network, onSend: (envelope: Uint8Array) => void) {
@@ -44,9 +46,14 @@ export class ClientLoad {
     this.#stopped.catch(() => {}); // handled by `waitForProgress`
   }
 
-  /** Resolves when each client has certified a list that it created after this call. */
+  /**
+   * Resolves when each client has certified a list that it created after this call. The last one has then sent a further
+   * list, so a fault that follows at once meets transactions on their way.
+   */
   async waitForProgress(): Promise<void> {
     const targets = this.#certifiedLists.map((count) => count + 2);
+    this.#targets = targets;
+    this.#events.emit('wanted');
     while (this.#certifiedLists.some((count, client) => count < targets[client]!))
       await Promise.race([once(this.#events, 'certified'), this.#stopped]);
   }
@@ -54,6 +61,7 @@ export class ClientLoad {
   /** Stops the clients. Resolves when all submitted envelopes are certified. */
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#events.emit('wanted');
     await this.#done;
   }
 
@@ -64,11 +72,12 @@ export class ClientLoad {
         this.#makeEnvelope(Buffer.from(`client ${own}`)),
       );
       list.forEach(this.#onSend);
-      while (!(await isCertified(client, list))) await sleep(paceMs);
+      while (!(await isCertified(client, list))) await sleep(retryMs);
       this.certified.push(...list);
       this.#certifiedLists[own]!++;
       this.#events.emit('certified');
-      await sleep(paceMs);
+      if (this.#certifiedLists[own]! > (this.#targets[own] ?? 0))
+        await once(this.#events, 'wanted', { signal: AbortSignal.timeout(paceMs) }).catch(() => {});
     }
   }
 }
@@ -80,8 +89,6 @@ export async function isCertified(client: Client, list: readonly Uint8Array[]): 
     return items.every(({ status }) => status === 200);
   } catch (error) {
     if (error instanceof AggregateError) return false;
-    // The orderer, or this process, had no CPU time for seconds.
-    if (error instanceof ProblemError && error.code === 'slow-request') return false;
     throw error;
   }
 }
