@@ -184,18 +184,23 @@ t.test('operations: with TLS, levels and metrics need a client certificate', asy
     t.equal(await statusOf(path, { ca }), 401, path);
     t.equal(await statusOf(path, known), 200, path);
   }
-  await t.rejects(statusOf('/healthz', unknown), 'a certificate of another authority is refused');
+  const refusal = { code: /^(ERR_SSL_|ECONNRESET|EPIPE)/ };
+  await t.rejects(
+    statusOf('/healthz', unknown),
+    refusal,
+    'a certificate of another authority is refused',
+  );
   t.match(await send('GET', '/healthz'), { status: 400, text: /This port uses TLS/ });
 
   const strict = await startServer(
     t,
     await operations(t, { getTls: credentialsOf({ ...tls, clientAuthRequired: true }) }),
   );
-  await t.rejects(strict('GET', '/healthz', { tls: { ca } }), 'no certificate');
+  await t.rejects(strict('GET', '/healthz', { tls: { ca } }), refusal, 'no certificate');
   t.equal((await strict('GET', '/healthz', { tls: known })).status, 200);
   const closed = await startServer(
     t,
     await operations(t, { getTls: credentialsOf({ ...tls, clientRoots: [] }) }),
   );
-  await t.rejects(closed('GET', '/healthz', { tls: known }), 'no authorities, no clients');
+  await t.rejects(closed('GET', '/healthz', { tls: known }), refusal, 'no authorities, no clients');
 });

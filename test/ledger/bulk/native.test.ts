@@ -22,7 +22,11 @@ t.test('native addon: throws on arguments of the wrong type', async (t) => {
   }
   t.throws(() => scanner.scanList(envelope({}), { ...into, rowsMax: 2 }), RangeError);
   t.throws(() => scanner.scanList(envelope({}), { ...into, envelopeId: bytes(1) }), RangeError);
-  t.throws(() => Object.create(table).size, 'an object that is not a table');
+  t.throws(
+    () => Object.create(table).size,
+    { message: 'Invalid argument' },
+    'an object that is not a table',
+  );
   t.throws(
     () => native.assemble([], reference.envelopeIdTable(1), 1, (size) => new Uint8Array(size)),
     TypeError,
