@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { testNodeOptions } from '../support/node-options.ts';
 import { type FileResult, parseOutput } from './tap-output.ts';
 
 export type Outcome = FileResult & { readonly file: string };
@@ -39,7 +40,7 @@ export const describeTime = ({ seconds, cpuSeconds }: Outcome): string =>
 
 async function runProcess(files: readonly string[], tempFolder: string) {
   const program = join(import.meta.dirname, 'test-process.js');
-  const child = spawn(process.execPath, ['--enable-source-maps', program, ...files], {
+  const child = spawn(process.execPath, [...testNodeOptions, program, ...files], {
     detached: true,
     env: { ...environment, TMPDIR: tempFolder, TAP_TIMEOUT: String(processSecondsMax) },
     stdio: ['ignore', 'pipe', 'pipe'],

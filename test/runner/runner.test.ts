@@ -20,12 +20,18 @@ const cases = {
   assertsNothing: ['', [0, 1, 0]],
   hasTeardown: ['t.pass(); t.parent.teardown(() => t.parent.pass());', [2, 0, 0]],
   failsAtExit: ["t.pass(); process.on('exit', () => process.reallyExit(3));", [1, 1, 0]],
+  'simulation/throwsLater': [
+    "t.pass(); await new Promise(() => setImmediate(() => { throw new Error('thrown'); }));",
+    [1, 2, 0],
+  ],
+  setsVariable: ["t.ok(process.env.LEFT_BEHIND = '1');", [1, 0, 0]],
+  seesNoVariable: ['t.notOk(process.env.LEFT_BEHIND);', [1, 0, 0]],
 } as const;
 
 t.test('runner: gives each file of a shared process its own result', async (t) => {
   t.capture(console, 'log');
   const folder = await makeTempFolder(t);
-  mkdirSync(join(folder, 'temp'));
+  for (const name of ['temp', 'simulation']) mkdirSync(join(folder, name));
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
   const run = async (...names: (keyof typeof cases)[]) => {
@@ -44,7 +50,8 @@ t.test('runner: gives each file of a shared process its own result', async (t) =
     );
   };
   await run('fails', 'throws', 'passes', 'isKilled', 'skips', 'assertsNothing');
-  await run('hasTeardown', 'passes', 'failsAtExit');
+  await run('hasTeardown', 'setsVariable', 'seesNoVariable', 'failsAtExit');
+  await run('simulation/throwsLater');
 });
 
 t.test('runner: each test file has a project, and each listed file exists', async (t) => {

@@ -28,15 +28,24 @@ const isPortable = process.env['VERBATIM_PORTABLE'] === '1';
 const isInVm = process.env['VERBATIM_GUEST'] === '1';
 
 /** A larger group would leave a core idle at the end of a run. */
-const groupSizeMax = 20;
+const groupSecondsMax = 120;
+/** What a file counts for if `long-tests.txt` does not list it. */
+const shortSeconds = 3;
 
-/** The first word of each line that is no comment. */
-const readList = (file: string): string[] =>
-  readFileSync(join(root, 'test', file), 'utf8').match(/^[^#\s]+/gm) ?? [];
+/** The words of each line that is no comment. */
+const readList = (file: string): string[][] =>
+  (readFileSync(join(root, 'test', file), 'utf8').match(/^[^#\s].*/gm) ?? []).map((line) =>
+    line.split(' '),
+  );
 
-/** The slowest is the first. */
-export const longFiles = readList('long-tests.txt');
-export const mainJobEntries = readList('main-job.txt');
+const longSeconds = new Map(
+  readList('long-tests.txt').map(([file, time]) => [file!, Number(time)]),
+);
+const secondsOf = (files: readonly string[]): number =>
+  files.reduce((sum, file) => sum + (longSeconds.get(file) ?? shortSeconds), 0);
+
+export const longFiles = [...longSeconds.keys()];
+export const mainJobEntries = readList('main-job.txt').flat();
 
 export const allFiles = readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
   .filter((path) => path.endsWith('.test.ts'))
@@ -46,14 +55,13 @@ export const allFiles = readdirSync(join(root, 'test'), { recursive: true, encod
 export const projectOf = (file: string): string | undefined =>
   testProjects.find(({ has }) => has(`test/${file}.test.ts`))?.name;
 
-const isShort = (file: string): boolean => !longFiles.includes(file);
+const isShort = (file: string): boolean => !longSeconds.has(file);
 
 const isOfMainJob = (file: string): boolean =>
   mainJobEntries.some((entry) =>
     entry.endsWith('/') ? file.startsWith(entry) && isShort(file) : file === entry,
   );
 
-/** The long files come first, so that no core is idle while the last one runs. */
 export function selectFiles(selection: Selection): string[] {
   const { words, project, short, long, all, except } = selection;
   const hasOneOf = (file: string, parts: readonly string[]) =>
@@ -67,36 +75,40 @@ export function selectFiles(selection: Selection): string[] {
   };
   // The files in `built/` download packages, so they run only if a word names their folder.
   const runsBuilt = words.some((word) => word.startsWith('built/'));
-  const rankOf = (file: string) => (isShort(file) ? longFiles.length : longFiles.indexOf(file));
   return allFiles
     .filter((file) => file.startsWith('vm/') === isInVm)
     .filter((file) => runsBuilt || !file.startsWith('built/'))
     .filter((file) => !(isPortable && nativeTests.test(file)))
     .filter((file) => isAskedFor(file) && !hasOneOf(file, except))
-    .filter((file) => !(selection['except-main'] && isOfMainJob(file)))
-    .sort((a, b) => rankOf(a) - rankOf(b));
+    .filter((file) => !(selection['except-main'] && isOfMainJob(file)));
 }
 
-/** A file that uses the process, or tap's root for more than tests, would disturb others or be disturbed by them. */
+/**
+ * A file that changes its process, or uses tap's root for more than tests, would disturb others. The tests of real
+ * orderers mostly wait, so they gain more by running side by side.
+ */
 const needsOwnProcess = (file: string): boolean =>
-  /\b(process|globalThis)\b[.,]|^t\.(?!test\b)/m.test(
+  /^(built|cluster|vm)\//.test(file) ||
+  /\bprocess\.(on|umask|memoryUsage)\b|\bprocess\.env\S* =|^t\.(?!test\b|teardown\b)/m.test(
     readFileSync(join(root, `test/${file}.test.ts`), 'utf8'),
   );
 
-/** Groups the files that share a process: short ones of one folder. */
+/**
+ * Groups the files that share a process: those of one project, and the simulations apart from them. The longest group is
+ * the first, so that no core is idle while the last one runs.
+ */
 export function groupFiles(files: readonly string[]): string[][] {
   const groups: string[][] = [];
-  const openGroups = new Map<string, string[]>();
+  const openGroups = new Map<string | undefined, string[]>();
   for (const file of files) {
-    const isShared = isShort(file) && !needsOwnProcess(file);
-    const key = isShared ? `${file.split('/')[0]}/` : file;
-    let group = openGroups.get(key);
-    if (group === undefined || group.length === groupSizeMax) {
-      group = [];
-      openGroups.set(key, group);
-      groups.push(group);
+    const sharedKey = file.startsWith('simulation/') ? 'simulation' : projectOf(file);
+    const key = needsOwnProcess(file) ? file : sharedKey;
+    const group = openGroups.get(key);
+    if (group !== undefined && secondsOf([...group, file]) <= groupSecondsMax) group.push(file);
+    else {
+      groups.push([file]);
+      openGroups.set(key, groups.at(-1)!);
     }
-    group.push(file);
   }
-  return groups;
+  return groups.sort((a, b) => secondsOf(b) - secondsOf(a));
 }

@@ -4,6 +4,7 @@
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
+import { testNodeOptions } from '../support/node-options.ts';
 import type { Slice, SliceResult } from './enumeration/slice.ts';
 import type { SimulationCase } from './regression-case.ts';
 import type { RunResult } from './simulate.ts';
@@ -11,10 +12,6 @@ import type { Task, WorkerResult } from './worker.ts';
 
 /** Time limit of one run. Generous, because a loaded machine is slow. */
 const runSecondsMax = 300;
-/**
- * Compile early and cheaply, and collect seldom: most runs end before V8 would optimise their code.
- */
-const v8Flags = ['--always-sparkplug', '--max-semi-space-size=64'];
 
 export class WorkerPool {
   readonly #secondsMax: number;
@@ -53,7 +50,7 @@ export class WorkerPool {
   #startWorker(): ChildProcess {
     const worker = fork(join(import.meta.dirname, 'worker.js'), {
       serialization: 'advanced',
-      execArgv: ['--enable-source-maps', '--expose-gc', ...v8Flags],
+      execArgv: [...testNodeOptions, '--expose-gc'],
     });
     this.#processes.add(worker);
     return worker.once('exit', () => this.#processes.delete(worker));
