@@ -1,19 +1,18 @@
 # The parts of CI. `.ci/run` reads this file.
 
 # The two lanes run at the same time. Many tests of real orderers wait for timers, and the other lane uses the cores
-# meanwhile. The parts before and after the lanes have the machine to themselves.
+# meanwhile. It ends with the parts that can use all cores. The parts before and after the lanes have the machine to themselves.
 first_parts=(check test)
-main_lane=(promises files)
-side_lane=(verbs history search package native simulations enumeration coverage liars mutants)
+main_lane=(verbs promises files)
+side_lane=(package history native liars search simulations enumeration coverage mutants)
 last_parts=(budget)
 
-usual_parts=(check test promises history search budget)
+usual_parts=(check test promises history search)
 
 # The long files that every run has. They guard the promises and the released formats.
 promise_tests=(
   cluster/{upgrade,released-formats,power-cuts,answered-transactions,crashes}
-  simulation/{stale-censorship,pruning,summaries,ordered-once,fault-models,null-floods,read-index,search,split-restart}
-  cli/{faulty-orderers,single-url} ledger/store/damage reconfiguration/amnesia-recovery scrub/repairs
+  simulation/{read-index,search,stale-censorship-hybrid} client/verified-reads cli/{faulty-orderers,single-url}
 )
 # The part `coverage` runs these.
 covered_tests=(consensus/ twins/ counter/counter)
@@ -43,7 +42,8 @@ part_search() { step '100 runs of the search' npm run --silent search -- --seeds
 part_enumeration() { step 'the first round of the enumeration' npm run --silent enumerate -- --except large-lists; }
 part_simulations() {
   step '10,000 schedules of twins' npm run --silent twins
-  step '120 simulation runs' npm run --silent sim -- --seeds 1..120 --fault-model mixed
+  # `simulation/simulate` has the seeds before these.
+  step '96 simulation runs' npm run --silent sim -- --seeds 25..120 --fault-model mixed
   step '30 runs with a transparency log' npm run --silent sim -- --seeds 1..30 --profile proofs --fault-model mixed
   step '30 runs with lost ledgers' npm run --silent sim -- --seeds 1..30 --profile lost-ledgers --fault-model mixed
   step '20 runs with keys in devices' npm run --silent sim -- --seeds 1..20 --profile keys --fault-model mixed

@@ -31,15 +31,17 @@ set_up() {
   if runs test promises files package mutants; then
     # Network namespaces, and disks that lose power.
     packages+=(iproute2 xfsprogs)
+    # TLS, keys in hardware, and the files for deployment.
+    packages+=(openssl curl softhsm2 opensc bubblewrap logrotate systemd)
+    # The example in Python, and a second client of the HTTP/2 server.
+    packages+=(python3-cryptography nghttp2-client)
+  fi
+  if runs files package mutants; then
     # ZooKeeper as the reference of the coordination service, and its clients. The package `zookeeper`
     # has no service, unlike `zookeeperd`. Java compiles the driver of Curator.
     packages+=(zookeeper zookeeper-bin python3-kazoo python3-pure-sasl libcurator-recipes-java libslf4j-java default-jdk-headless)
-    # The dashboard, TLS, and the files for deployment.
-    packages+=(chromium fonts-dejavu-core openssl curl bubblewrap haproxy logrotate nginx prometheus systemd)
-    # The machines of the manual, and keys in hardware.
-    packages+=(openssh-server openssh-client softhsm2 opensc)
-    # The example in Python, and a second client of the HTTP/2 server.
-    packages+=(python3-cryptography nghttp2-client)
+    # The dashboard, proxies and monitoring, and the machines of the manual.
+    packages+=(chromium fonts-dejavu-core haproxy nginx prometheus openssh-server openssh-client)
     # A verifier of proofs that others have written.
     packages+=(golang-go golang-golang-x-mod-dev)
   fi
@@ -52,7 +54,7 @@ set_up() {
     packages+=(g++-aarch64-linux-gnu)
   fi
   if runs verbs; then packages+=(iproute2 qemu-system-x86 busybox-static cpio kmod ibverbs-providers); fi
-  if runs files; then packages+=(buildah debootstrap iproute2 bubblewrap curl); fi
+  if runs files; then packages+=(buildah debootstrap); fi
   # libFuzzer: some distributions have it in a package of its own, others in clang's.
   if runs native && command -v clang++ >/dev/null; then
     packages+=("libclang-rt-$(clang++ -dumpversion | cut -d. -f1)-dev")
