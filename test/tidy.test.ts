@@ -159,7 +159,7 @@ function hasTest(source: Source): boolean {
   const usesSuite = source.imports.some(
     ({ to }) =>
       to.startsWith('test/conformance/') ||
-      to.endsWith('/network-suite.ts') ||
+      to.endsWith('-suite.ts') ||
       to === 'test/killed-commands/run-tables.ts',
   );
   return usesSuite || /\.test\(/.test(codeOf(source));

@@ -1,4 +1,4 @@
-/** The floods of `stale-floods.ts` in the fault model `hybrid`. */
-import { floodSuite } from './stale-floods.ts';
+/** The floods of `flood-suite.ts` in the fault model `hybrid`. */
+import { floodSuite } from './flood-suite.ts';
 
 floodSuite('hybrid');

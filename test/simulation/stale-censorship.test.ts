@@ -1,7 +1,7 @@
-/** The floods of `stale-floods.ts` in the fault model `byzantine`, and what an orderer keeps during one. */
+/** The floods of `flood-suite.ts` in the fault model `byzantine`, and what an orderer keeps during one. */
 import t from 'tap';
+import { floodSuite, pruned } from './flood-suite.ts';
 import { Scenario } from './scenario.ts';
-import { floodSuite, pruned } from './stale-floods.ts';
 
 floodSuite('byzantine');
 
