@@ -36,6 +36,10 @@ type Sodium = {
   sodium_malloc(bytes: number): Uint8Array;
 };
 
+/**
+ * `package.json` names one version of this package. Its addon comes compiled, and one that is built for a later Node ends
+ * the process when it is loaded, which no `catch` can prevent. Version 5.3.0 does that on Node 20.
+ */
 function loadSodium(): Sodium | undefined {
   try {
     const sodium: Sodium = createRequire(import.meta.url)('sodium-native');
