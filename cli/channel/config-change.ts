@@ -4,7 +4,6 @@
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../base/failure.ts';
 import { Client } from '../../client/client.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
@@ -22,7 +21,7 @@ import { trustedBytes } from '../client/anchors.ts';
 import { type ChainSurvey, confirmChain, type SurveyOptions } from '../client/chain-survey.ts';
 import { fetchChain } from '../network/health.ts';
 import { recordNewestConfig } from '../network/newest-config.ts';
-import { Progress } from '../terminal/progress.ts';
+import { Progress, pauseAfterPoll } from '../terminal/progress.ts';
 import { requireQuorum } from './quorum-check.ts';
 import { restVoters } from './rest-voters.ts';
 
@@ -173,9 +172,10 @@ export const findAdministratorKey = (config: ChannelConfig, pem: string) =>
 /** Waits until the orderers that respond use the config of this block. */
 export async function waitUntilActive({ urls, config }: ChainSurvey, block: number): Promise<void> {
   const lagging = new Set(urls);
+  const startMs = performance.now();
   let endMs = Number.POSITIVE_INFINITY;
   const waitFor = async (url: string): Promise<void> => {
-    for (const progress = new Progress(activationTimeoutMs); ; await sleep(20)) {
+    for (const progress = new Progress(activationTimeoutMs); ; await pauseAfterPoll(startMs, 20)) {
       // An orderer that does not respond will adopt the new config when it is back.
       const chain = await fetchChain(url).catch(() => undefined);
       if (chain === undefined || Number(chain.lastConfigBlock) >= block) break;

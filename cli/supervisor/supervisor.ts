@@ -3,7 +3,6 @@
  * between REST orderers and those for Fabric is in the `SupervisedNetwork` that each of them provides.
  */
 import { existsSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure, throwFailures } from '../../base/failure.ts';
 import {
   exitReasonIn,
@@ -19,6 +18,7 @@ import { findLedgerProcess } from '../machine/orderer-folder.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { findPortConflict } from '../machine/ports.ts';
 import { findRunningPid, signalProcess, stopProcess, withLock } from '../machine/processes.ts';
+import { pauseAfterPoll } from '../terminal/progress.ts';
 import {
   describeStoppedCounter,
   launchCounter,
@@ -223,14 +223,12 @@ export class Supervisor {
     goal: Goal,
   ): Promise<Set<number>> {
     const { restartCommand, allReadyTimeoutMs = Infinity } = this.network;
-    const lateAt = performance.now() + allReadyTimeoutMs;
+    const startMs = performance.now();
     const timeoutMs = readyTimeoutMs(this.network.orderers.length);
     const starts = new StartProgress();
     const watchers = new Map(ids.map((id) => [id, watchState(id, { timeoutMs, ...goal }, starts)]));
-    // Polls take CPU time from the orderers, so their rate is limited for all together.
-    const pollIntervalMs = Math.max(50, 10 * ids.length);
     const reached = new Set<number>();
-    for (; ; await sleep(pollIntervalMs)) {
+    for (; ; await pauseAfterPoll(startMs, Math.max(50, 10 * ids.length))) {
       const waiting = new Map<number, OrdererState>();
       const poll = async (id: number): Promise<void> => {
         const state = await this.#fetchAndJoin(id);
@@ -264,7 +262,7 @@ export class Supervisor {
         return reached;
       }
       const isOrdering = reached.size >= quorum;
-      if (isOrdering && areListening && performance.now() > lateAt) {
+      if (isOrdering && areListening && performance.now() > startMs + allReadyTimeoutMs) {
         for (const [id, state] of waiting) console.error(describeState(id, state));
         return reached;
       }

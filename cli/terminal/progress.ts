@@ -7,6 +7,13 @@ const reportIntervalMs = 5_000;
 /** The same, for a wait in which nothing grows. */
 const standstillIntervalMs = 15_000;
 
+/**
+ * The pause between two polls of a wait that began at `startMs`. Polls take CPU time from the orderers that they wait for,
+ * which a busy machine lacks most. So the pause is a tenth of the wait so far, and at most a second.
+ */
+export const pauseAfterPoll = (startMs: number, pauseMsMin: number): Promise<void> =>
+  sleep(Math.max(pauseMsMin, Math.min(1_000, (performance.now() - startMs) / 10)));
+
 /** Times out after `timeoutMs` in which the observed value did not grow. */
 export class Progress {
   readonly #timeoutMs: number;
