@@ -9,8 +9,8 @@ import { apiUrl, clientMsp, keyFile, type Network } from '../../cli/network/home
 import { Client } from '../../client/client.ts';
 
 const envelopesPerList = 10;
-/** Pause between two lists of a client, unless a test waits for progress. Keeps the chain short, since tests read all of it. */
-const paceMs = 500;
+/** Pause between two lists of a client, unless a test waits for progress. More load would take the cores from that for which the test waits. */
+const paceMs = 2_000;
 const retryMs = 100;
 
 export class ClientLoad {
