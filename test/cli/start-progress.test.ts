@@ -1,4 +1,5 @@
 /** Commands wait for a start as long as it makes progress. The clock is that of the test. */
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -47,7 +48,9 @@ t.test('supervisor: an orderer that lacks a quorum waits while the others start'
 });
 
 t.test('supervisor: the CPU time of a process counts until it can report', async (t) => {
-  t.match(findLoadingTask(process.pid), [{ task: 'loading its program', done: Number }]);
+  const child = spawn('cat');
+  t.teardown(() => child.kill());
+  t.match(findLoadingTask(child.pid), [{ task: 'loading its program', done: Number }]);
   t.strictSame(findLoadingTask(undefined), []);
 });
 
