@@ -1,11 +1,12 @@
 # The parts of CI. `.ci/run` reads this file.
 
 # The two lanes run at the same time. Many tests of real orderers wait for timers, and the other lane uses the cores
-# meanwhile. It ends with the parts that can use all cores. The parts before and after the lanes have the machine to themselves.
+# meanwhile. It ends with the parts that can use all cores. The parts before and after the lanes have the machine to themselves: emulated orderers that lack CPU time
+# drop each other for silence, and the budget counts more system calls under load.
 first_parts=(check test)
-main_lane=(verbs promises files)
+main_lane=(promises files)
 side_lane=(package history native liars search simulations enumeration coverage mutants)
-last_parts=(budget)
+last_parts=(verbs budget)
 
 usual_parts=(check test promises history search)
 
