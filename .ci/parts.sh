@@ -1,12 +1,14 @@
 # The parts of CI. `.ci/run` reads this file.
 
-# The two lanes run at the same time. Many tests of real orderers wait for timers, and the other lane uses the cores
-# meanwhile. It ends with the parts that can use all cores. The parts before and after the lanes have the machine to themselves: emulated orderers that lack CPU time
-# drop each other for silence, and the budget counts more system calls under load.
+# The two lanes run at the same time. Many tests of real orderers wait for timers, and the side lane uses the cores
+# meanwhile. It ends with the parts that can use all cores.
+#
+# The parts before and after the lanes have the machine to themselves. Emulated orderers that lack CPU time drop each
+# other for silence, and the budget counts more system calls under load.
 first_parts=(check test)
 main_lane=(promises files)
 side_lane=(package history native liars search simulations enumeration coverage mutants)
-last_parts=(verbs budget)
+last_parts=(extremes verbs budget)
 
 usual_parts=(check test promises history search)
 
@@ -32,9 +34,11 @@ part_promises() {
   tests 'the promises, the released formats, and all short files' npm test -- --except-main --short "${promise_tests[@]}"
 }
 part_files() {
-  local others=("${promise_tests[@]}" "${covered_tests[@]}" cluster/budget)
+  local others=("${promise_tests[@]}" "${covered_tests[@]}" cluster/{budget,extremes})
   tests 'the other long files' npm test -- --except-main --long built/ "${others[@]/#/--except=}"
 }
+# Its orderers have up to 24 channels each, and it exceeds the time limit of a file if it gets only half a core.
+part_extremes() { tests 'the extremes of all settings' npm test -- cluster/extremes; }
 part_budget() { tests 'the budget of a decision' npm test -- cluster/budget; }
 # Real orderers under faults, in each fault model.
 part_history() { tests 'histories of real orderers' npm run --silent history -- --minutes 3 --seed "$commit"; }
