@@ -52,7 +52,8 @@ const tempFolder = mkdtempSync(join(tmpdir(), 'vt-'));
 
 function finish(status: number): never {
   killRunningFiles();
-  rmSync(tempFolder, { recursive: true, force: true });
+  // Orderers that a killed test has left behind write until `networks/remove-network.ts` has ended them.
+  rmSync(tempFolder, { recursive: true, force: true, maxRetries: 10 });
   process.exit(status);
 }
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
