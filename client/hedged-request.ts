@@ -43,7 +43,7 @@ type Failure = { readonly error: unknown; readonly count: number; readonly retry
  * orderer, while the earlier ones may still respond. Where it fails for a temporary reason, it is
  * repeated for `retryMs`, which may be a function if it changes meanwhile.
  *
- * Throws the ProblemError when at least half of the orderers reject the request (status 4xx but 408 and 429),
+ * Throws the ProblemError when at least half of the orderers reject the request (`isRejection`),
  * because then one of them is correct. A 404 or 410 is final only when all orderers were tried:
  * others may be further ahead, or keep older blocks. So is the rejection by one of two. Throws an
  * AggregateError when all orderers fail in another way.

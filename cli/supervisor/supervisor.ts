@@ -228,6 +228,7 @@ export class Supervisor {
     const starts = new StartProgress();
     const watchers = new Map(ids.map((id) => [id, watchState(id, { timeoutMs, ...goal }, starts)]));
     const reached = new Set<number>();
+    // The rate of polls is limited for all orderers together.
     for (; ; await pauseAfterPoll(startMs, Math.max(50, 10 * ids.length))) {
       const waiting = new Map<number, OrdererState>();
       const poll = async (id: number): Promise<void> => {

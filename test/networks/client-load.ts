@@ -9,7 +9,10 @@ import { apiUrl, clientMsp, keyFile, type Network } from '../../cli/network/home
 import { Client } from '../../client/client.ts';
 
 const envelopesPerList = 10;
-/** Pause between two lists of a client, unless a test waits for progress. More load would take the cores from that for which the test waits. */
+/**
+ * Pause between two lists of a client, unless a test waits for progress. More load would slow down the starts and
+ * commands of the test.
+ */
 const paceMs = 2_000;
 const retryMs = 100;
 
