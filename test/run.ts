@@ -12,20 +12,15 @@
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { availableParallelism, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import pLimit from 'p-limit';
 import { describeTime, killRunningFiles, type Outcome, runFiles } from './runner/run-files.ts';
 import { groupFiles, projectOf, selectFiles } from './runner/select-files.ts';
+import { runSideBySide } from './runner/side-by-side.ts';
 import { sourceProjects } from './support/projects.ts';
 import { root } from './support/sources.ts';
 
-/**
- * Many tests wait for timers and disks half of the time, so more run than there are cores. In containers with a CPU
- * quota, `availableParallelism` can be too high.
- */
-const jobs = Math.min(4, Math.ceil(1.5 * availableParallelism()));
 /**
  * `cluster/budget` runs orderers in lockstep, which other load slows down beyond its time limit. `vm/real-nics` changes
  * the addresses of the device that the other files there use.
@@ -65,9 +60,12 @@ function build(files: readonly string[]): void {
   if (spawnSync(process.execPath, args, { stdio: 'inherit' }).status !== 0) finish(1);
 }
 
-async function runAll(files: readonly string[], jobs: number): Promise<Outcome[]> {
-  const groups = groupFiles(files);
-  return (await pLimit(jobs).map(groups, (group) => runFiles(group, tempFolder))).flat();
+async function runAll(files: readonly string[]): Promise<Outcome[]> {
+  const runsAlone = (file: string): boolean => filesThatRunAlone.includes(file);
+  const groups = groupFiles(files.filter((file) => !runsAlone(file)));
+  const outcomes = await runSideBySide(groups, (group) => runFiles(group, tempFolder));
+  for (const file of files.filter(runsAlone)) outcomes.push(await runFiles([file], tempFolder));
+  return outcomes.flat();
 }
 
 /** Returns true if tests have passed, and none has failed. */
@@ -101,10 +99,4 @@ if (flags.list) {
 }
 if (files.length === 0) console.log(`No test file matches ${words.join(' ')}.`);
 else if (flags.build) build(files);
-const runsAlone = (file: string): boolean => filesThatRunAlone.includes(file);
-const others = files.filter((file) => !runsAlone(file));
-const isOk = printSummary([
-  ...(await runAll(others, jobs)),
-  ...(await runAll(files.filter(runsAlone), 1)),
-]);
-finish(isOk ? 0 : 1);
+finish(printSummary(await runAll(files)) ? 0 : 1);
