@@ -81,7 +81,7 @@ export function interruption(): AbortSignal {
 }
 
 /**
- * Returns the Node processes with `home` in their arguments. For folders with a random, unique
+ * Returns the Node processes that have `home` in their arguments or in their settings. For folders with a random, unique
  * name.
  */
 export function findNodeProcesses(home: string): number[] {
@@ -90,7 +90,12 @@ export function findNodeProcesses(home: string): number[] {
     .filter((pid) => {
       const commandLine = attempt(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8'));
       const [program, ...args] = commandLine?.split('\0') ?? []; // It may have exited.
-      return program === process.execPath && args.some((word) => word.includes(home));
+      if (program !== process.execPath) return false;
+      // A Fabric orderer has its folder only in its variables.
+      const variables = attempt(() => readFileSync(`/proc/${pid}/environ`, 'utf8')) ?? '';
+      return [...args, ...(variables.match(/\bORDERER_[^\0]*/g) ?? [])].some((word) =>
+        word.includes(home),
+      );
     })
     .map(Number);
 }
