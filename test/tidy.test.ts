@@ -154,13 +154,10 @@ t.test('tests: every test file has a test, and none is skipped', async (t) => {
   );
 });
 
-/** True if the file has tests, or runs a conformance suite or tables of killed commands. */
+/** True if the file has tests, or runs a suite of tests. */
 function hasTest(source: Source): boolean {
   const usesSuite = source.imports.some(
-    ({ to }) =>
-      to.startsWith('test/conformance/') ||
-      to.endsWith('-suite.ts') ||
-      to === 'test/killed-commands/run-tables.ts',
+    ({ to }) => to.startsWith('test/conformance/') || to.endsWith('-suite.ts'),
   );
   return usesSuite || /\.test\(/.test(codeOf(source));
 }

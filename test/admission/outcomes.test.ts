@@ -7,8 +7,8 @@ import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
 import type { Place } from '../../ledger/types.ts';
 import { createAdmission, envelope } from '../support/admission.ts';
-import { until } from '../support/programs.ts';
 import { TestCluster } from '../support/test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const certified = { wait: 'certified', timeoutMs: 60_000 } as const;
 const own = envelope('1');

@@ -11,8 +11,8 @@ import {
   FollowerIndex,
   type FollowerIndexDependencies,
 } from '../../orderer/reconfiguration/backlog.ts';
-import { until } from '../support/test-api.ts';
 import { TestCluster } from '../support/test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const certified = { wait: 'certified', timeoutMs: 60_000 } as const;
 const envelopeBytesMax = 4096;

@@ -16,8 +16,8 @@ import { ChannelApi } from '../../orderer/api-adapter/api-adapter.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import { Writer } from '../support/fake-port.ts';
 import { memoryStore } from '../support/memory-store.ts';
-import { until } from '../support/test-api.ts';
 import { TestCluster } from '../support/test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const writer = new Writer();
 const nonce = randomBytes(24);

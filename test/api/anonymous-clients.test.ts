@@ -8,8 +8,9 @@ import t from 'tap';
 import { BodyReader } from '../../api/rest/body-reader.ts';
 import { readSubmission } from '../../api/rest/submission.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
-import { startTestApi, until } from '../support/test-api.ts';
+import { startTestApi } from '../support/test-api.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
+import { until } from '../support/until.ts';
 import { bearer, startGuardedApi } from './guarded-api.ts';
 
 setFlagsFromString('--expose-gc');

@@ -9,7 +9,8 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { isValid } from '../support/json-schema.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
 import { SeveralChannels } from '../support/several-channels.ts';
-import { createTestApi, until } from '../support/test-api.ts';
+import { createTestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { bearer, policyOf, testClients } from './guarded-api.ts';
 
 type Test = { teardown(callback: () => unknown): void };

@@ -6,7 +6,8 @@ import t, { type Test } from 'tap';
 import type { BlockJson } from '../../api/formats/json-types.ts';
 import { Client } from '../../client/client.ts';
 import { FakePort, transactionIdOf, Writer } from '../support/fake-port.ts';
-import { createTestApi, startTestApi, until } from '../support/test-api.ts';
+import { createTestApi, startTestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const writer = new Writer();
 const data = new TextEncoder().encode('hello');

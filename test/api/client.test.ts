@@ -9,7 +9,8 @@ import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readHeaders } from '../../orderer/reconfiguration/anchor-search.ts';
 import { FakePort, transactionIdOf, Writer } from '../support/fake-port.ts';
-import { createTestApi, startTestApi, until } from '../support/test-api.ts';
+import { createTestApi, startTestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const writer = new Writer();
 type Test = { teardown(callback: () => unknown): void };

@@ -3,7 +3,8 @@ import { gzipSync } from 'node:zlib';
 import t from 'tap';
 import { encodeList } from '../../ledger/envelope.ts';
 import { Writer } from '../support/fake-port.ts';
-import { createTestApi, startTestApi, type TestApi, until } from '../support/test-api.ts';
+import { createTestApi, startTestApi, type TestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 async function post({ app }: TestApi, payload: Buffer, query = '') {
   const headers = { 'content-type': 'text/plain', 'content-encoding': 'gzip' };

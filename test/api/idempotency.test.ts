@@ -5,7 +5,8 @@ import { toHex } from '../../base/text.ts';
 import { createEnvelope } from '../../client/create-envelope.ts';
 import { parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
 import { FakeChannel, Writer } from '../support/fake-port.ts';
-import { createTestApi, type TestApi, until } from '../support/test-api.ts';
+import { createTestApi, type TestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { bearer, startGuardedApi } from './guarded-api.ts';
 
 const base64 = (data: string | Uint8Array): string => Buffer.from(data).toString('base64');

@@ -4,7 +4,8 @@ import { Client } from '../../client/client.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { Writer } from '../support/fake-port.ts';
-import { createTestApi, startTestApi, until } from '../support/test-api.ts';
+import { createTestApi, startTestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const [ann, bob] = [new Writer(), new Writer()];
 const bobsFingerprint = describeCreator(nodeCrypto.sha256, bob.creator).fingerprint;

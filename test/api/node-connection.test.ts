@@ -7,7 +7,8 @@ import { NodeConnection } from '../../client/node-connection.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { Writer } from '../support/fake-port.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
-import { startTestApi, until } from '../support/test-api.ts';
+import { startTestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const writer = new Writer();
 

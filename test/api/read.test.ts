@@ -6,7 +6,8 @@ import { unknownIndex } from '../../ledger/types.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { Auditor } from '../support/auditor.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
-import { createTestApi, until } from '../support/test-api.ts';
+import { createTestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const writer = new Writer();
 const octets = { accept: 'application/octet-stream' };

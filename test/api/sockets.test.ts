@@ -13,7 +13,8 @@ import type { PartsResponse } from '../../api/http/responses.ts';
 import { readStored } from '../../api/rest/routes/stored-blocks.ts';
 import { FakePort, Writer } from '../support/fake-port.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
-import { startTestApi, until } from '../support/test-api.ts';
+import { startTestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const writer = new Writer();
 const envelope = Buffer.from(writer.envelope('hello')).toString('latin1');

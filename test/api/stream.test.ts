@@ -7,7 +7,8 @@ import { blockEvents } from '../../api/rest/routes/stream.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { FakeChannel, Writer } from '../support/fake-port.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
-import { createTestApi, startTestApi, until } from '../support/test-api.ts';
+import { createTestApi, startTestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const writer = new Writer();
 const streamRequest = (query = '', headers = ''): string =>

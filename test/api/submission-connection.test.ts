@@ -12,7 +12,8 @@ import { sleep } from '../../base/waits.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { Writer } from '../support/fake-port.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
-import { startTestApi, until } from '../support/test-api.ts';
+import { startTestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const writer = new Writer();
 const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');

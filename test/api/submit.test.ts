@@ -1,7 +1,8 @@
 import t from 'tap';
 import { encodeList } from '../../ledger/envelope.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
-import { createTestApi, until } from '../support/test-api.ts';
+import { createTestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const writer = new Writer();
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');

@@ -16,8 +16,8 @@ import { Client } from '../../client/client.ts';
 import { type Credentials, createFetch } from '../../client/credentials.ts';
 import { NodeConnection } from '../../client/node-connection.ts';
 import { type FakeOptions, Writer } from '../support/fake-port.ts';
-import { until } from '../support/test-api.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
+import { until } from '../support/until.ts';
 import { bearer, startGuardedApi } from './guarded-api.ts';
 
 const authority = new TestAuthority();

@@ -9,8 +9,9 @@ import { text } from 'node:stream/consumers';
 import type { Test } from 'tap';
 import type { Manifest } from '../deployment/chart.ts';
 import { type Host, makeHosts } from '../support/network-namespaces.ts';
-import { outputOf, toolEnvironment, until } from '../support/programs.ts';
+import { outputOf, toolEnvironment } from '../support/programs.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
+import { until } from '../support/until.ts';
 
 export const apiServerPort = 6443;
 

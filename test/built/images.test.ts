@@ -6,8 +6,9 @@ import { version } from '../../base/version.ts';
 import { ordererFolder } from '../../cli/fabric/home.ts';
 import { makeVolume } from '../deployment/containers.ts';
 import { makeHosts } from '../support/network-namespaces.ts';
-import { outputOf, run, skipReason, until } from '../support/programs.ts';
+import { outputOf, run, skipReason } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { until } from '../support/until.ts';
 import { buildImages, type ImageContainer, type Images } from './images.ts';
 
 const ids = [1, 2, 3, 4];

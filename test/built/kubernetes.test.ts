@@ -8,9 +8,10 @@ import t, { type Test } from 'tap';
 import type { Manifest } from '../deployment/chart.ts';
 import { commandLine } from '../networks/command-line.ts';
 import { readShellBlocks } from '../networks/manual-pages.ts';
-import { readProjectFile, run, skipReason, until } from '../support/programs.ts';
+import { readProjectFile, run, skipReason } from '../support/programs.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { until } from '../support/until.ts';
 import { startControlPlane } from './control-plane.ts';
 import { WorkerNode } from './worker-node.ts';
 

@@ -14,9 +14,9 @@ import { join } from 'node:path';
 import type { CommandUnknownOpts } from 'commander';
 import t, { type Test } from 'tap';
 import { commandGroups } from '../../cli/commands/command-groups.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import type { FakeOptions } from '../support/fake-port.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { startTestApi } from '../support/test-api.ts';
@@ -212,7 +212,7 @@ t.test('start: names the folders of the orderers if it gets that of a network', 
 
 t.test('network init: warns of a port that another program uses', async (t) => {
   const folder = await makeTempFolder(t);
-  const basePort = await findFreeBasePort(4);
+  const basePort = await reserveBasePort(t);
   const other = createServer().listen(basePort + 2, '127.0.0.1');
   await once(other, 'listening');
   t.teardown(() => other.close());
@@ -229,7 +229,7 @@ t.test('network init: warns of a port that another program uses', async (t) => {
 
 t.test('exit codes: one for each kind of failure', async (t) => {
   const home = await makeTempFolder(t);
-  const nowhere = { VERBATIM_HOME: home, VERBATIM_API: `127.0.0.1:${await findFreeBasePort(1)}` };
+  const nowhere = { VERBATIM_HOME: home, VERBATIM_API: `127.0.0.1:${await reserveBasePort(t)}` };
   const run = (words: string, more = {}) => verbatim(words.split(' '), { ...nowhere, ...more });
   t.match(await run('--help'), { code: 0, stdout: /Exit codes/ });
   t.match(await run('subnit'), { code: 2, stderr: /unknown command/ });
@@ -265,7 +265,7 @@ t.test('exit codes: one for each kind of failure', async (t) => {
 t.test('scrub: a missing orderer does not stop the check of the others', async (t) => {
   const environment = {
     VERBATIM_HOME: join(await makeTempFolder(t), 'home'),
-    VERBATIM_BASE_PORT: String(await findFreeBasePort(4)),
+    VERBATIM_BASE_PORT: String(await reserveBasePort(t)),
   };
   await verbatim(['network', 'init'], environment);
   rmSync(join(environment.VERBATIM_HOME, 'orderer2'), { recursive: true });

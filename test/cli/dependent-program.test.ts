@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import t from 'tap';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const moduleUrl = new URL('../../cli/machine/dependent-program.js', import.meta.url);
 

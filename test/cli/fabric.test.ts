@@ -1,19 +1,20 @@
 /** The commands `verbatim fabric …`, without orderers. `cluster/fabric.test.ts` starts some. */
+
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { proposeUpdate } from '../../ledger/fabric/update.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 async function createHome(t: Test) {
   const folder = await makeTempFolder(t);
   const home = join(folder, 'home');
-  const basePort = await findFreeBasePort(4);
+  const basePort = await reserveBasePort(t);
   const environment = { VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(basePort) };
   const run = (...args: readonly string[]) => verbatim(['fabric', ...args], environment);
   return { folder, home, basePort, run };

@@ -12,7 +12,6 @@ import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { version } from '../../base/version.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { initNetwork } from '../../cli/network/create-network.ts';
 import { prepareNetwork } from '../../cli/network/foreground.ts';
 import { apiPort, findNetwork, networkFile, ordererHome } from '../../cli/network/home.ts';
@@ -27,6 +26,7 @@ import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const options = {
@@ -177,7 +177,7 @@ t.test('network: sockets move together when their temporary folder is gone', asy
 
 t.test('network start: checks all ports before it writes anything', async (t) => {
   const home = join(await makeTempFolder(t), 'home');
-  const basePort = await findFreeBasePort(4);
+  const basePort = await reserveBasePort(t);
   // The metrics of another network with a base port that is 100 lower.
   const other = createServer().listen(apiPort({ basePort }, 2), '127.0.0.1');
   await once(other, 'listening');
@@ -185,7 +185,7 @@ t.test('network start: checks all ports before it writes anything', async (t) =>
   const inUse = new RegExp(`^Port ${basePort + 1} is in use .* VERBATIM_BASE_PORT=`);
   await t.rejects(prepareNetwork(home, { ...options, basePort }), { message: inUse });
   t.notOk(existsSync(home));
-  const otherBasePort = await findFreeBasePort(4);
+  const otherBasePort = await reserveBasePort(t);
   await initNetwork(home, { ...options, basePort: otherBasePort });
   process.env['VERBATIM_BASE_PORT'] = String(basePort);
   t.teardown(() => delete process.env['VERBATIM_BASE_PORT']);

@@ -4,7 +4,6 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import {
   acquireLock,
   findRunningPid,
@@ -12,6 +11,7 @@ import {
   withLock,
   writePidFile,
 } from '../../cli/machine/processes.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.test('pid file: a reused pid is not mistaken for the old process', async (t) => {
@@ -42,7 +42,7 @@ t.test('stop: kills a process that ignores SIGTERM', async (t) => {
 
 t.test('pid file: a killed process counts as running until its ports are free', async (t) => {
   const file = join(await makeTempFolder(t), 'pid');
-  const port = await findFreeBasePort(1);
+  const port = await reserveBasePort(t);
   // Freeing its memory takes a while, and the port is released after that.
   const large = `const large = Buffer.alloc(2 ** 28, 1);
     require('net').createServer().listen(${port}, '127.0.0.1', () => console.log(large.length))`;

@@ -11,7 +11,8 @@ import { generateSigner } from '../../ledger/crypto/node.ts';
 import { commandLine, verbatim } from '../networks/command-line.ts';
 import { FakeChannel, type FakeOptions, transactionIdOf, Writer } from '../support/fake-port.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { startTestApi, until } from '../support/test-api.ts';
+import { startTestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 async function startOrderer(t: Test, options: FakeOptions = {}) {
   const { app, port, url } = await startTestApi(t, options);

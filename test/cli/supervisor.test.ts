@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { throwFailures } from '../../base/failure.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { findNodeProcesses } from '../../cli/machine/processes.ts';
 import { fetchHealth, notReadyReasons } from '../../cli/network/health.ts';
 import {
@@ -19,6 +18,7 @@ import {
 } from '../../cli/network/home.ts';
 import { fetchChannelState, supervise } from '../../cli/network/orderers.ts';
 import { Supervisor } from '../../cli/supervisor/supervisor.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
@@ -30,7 +30,7 @@ async function createFakeNetwork(
   faults: Readonly<Record<number, string>> = {},
 ): Promise<Network> {
   const home = await makeTempFolder(t);
-  const basePort = await findFreeBasePort(4);
+  const basePort = await reserveBasePort(t);
   writeFileSync(
     networkFile(home),
     JSON.stringify({ channel: 'main', basePort, orderers: [1, 2, 3, 4] }),
@@ -195,7 +195,7 @@ async function endOf(child: ChildProcess): Promise<unknown> {
 
 t.test('foreground: creates, starts and watches a network, and stops it on Ctrl-C', async (t) => {
   const home = join(await makeTempFolder(t), 'home');
-  const port = await findFreeBasePort(4);
+  const port = await reserveBasePort(t);
   const first = startForeground(t, home, port);
   await first.until('Ctrl-C stops');
   await first.until(join(root, 'deploy/bin'));

@@ -6,7 +6,6 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
 import t from 'tap';
 import { findRunningPid } from '../../cli/machine/processes.ts';
@@ -19,6 +18,7 @@ import { verbatim } from '../networks/command-line.ts';
 import { startNetwork } from '../networks/network.ts';
 import { operationsPort } from '../networks/operations-port.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
+import { until } from '../support/until.ts';
 
 const network = await startNetwork(t);
 const { home } = network;
@@ -34,9 +34,6 @@ const save = (name: string, content: string): string => {
   return join(home, name);
 };
 const logOf = (id: number): string => readFileSync(supervise(network).logFile(id), 'utf8');
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await sleep(20);
-}
 
 const skipReason = () => process.geteuid?.() !== 0 && 'needs root';
 t.test(

@@ -16,7 +16,7 @@ import {
 } from '../../package/node.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { startNetwork } from '../networks/network.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const network = await startNetwork(t);
 const folder = dirname(network.home);

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { foundConsortium } from '../networks/consortium.ts';
 import { sizeOf } from '../support/folder-size.ts';
-import { until } from '../support/programs.ts';
+import { until } from '../support/until.ts';
 
 t.test('disk limit: in a consortium, it prints the proposals with which it holds', async (t) => {
   const { servers, agree } = await foundConsortium(t);

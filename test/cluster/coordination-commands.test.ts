@@ -10,7 +10,7 @@ import { startNetwork } from '../coordination/processes.ts';
 import { connectClient } from '../coordination/service.ts';
 import { commandLine, verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const service = await startNetwork(t, 'crash');
 const flags = ['--min-session-timeout', '2000'];

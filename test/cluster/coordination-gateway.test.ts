@@ -12,7 +12,7 @@ import { skipReason } from '../coordination/installed-zookeeper.ts';
 import { type GatewayProcess, startNetwork } from '../coordination/processes.ts';
 import { jute, RawClient, sendWord } from '../coordination/raw-client.ts';
 import { connectClient } from '../coordination/service.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const jars = [
   ...['curator-client', 'curator-framework', 'curator-recipes', 'guava'],

@@ -9,7 +9,7 @@ import { readSettingsFile, settingsFile } from '../../cli/network/orderer-settin
 import { verbatim } from '../networks/command-line.ts';
 import { createNetwork, startOrderers } from '../networks/network.ts';
 import { sizeOf } from '../support/folder-size.ts';
-import { until } from '../support/programs.ts';
+import { until } from '../support/until.ts';
 
 /** Eight clients for each URL send transactions of one size, until the sum is ordered. */
 async function write(urls: readonly string[], eachBytes: number, bytes: number): Promise<void> {

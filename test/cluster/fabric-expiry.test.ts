@@ -18,8 +18,8 @@ import { readCertificate } from '../../ledger/fabric/certificates.ts';
 import { withLowS } from '../../ledger/fabric/x509/low-s.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { toPem } from '../support/fabric/certificate-writer.ts';
-import { until } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { until } from '../support/until.ts';
 
 const dayMs = 86_400_000;
 const nowMs = 1_000 * Math.floor(Date.now() / 1_000);

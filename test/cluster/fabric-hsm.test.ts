@@ -8,7 +8,7 @@ import { createIdentity, identityFolder } from '../../cli/fabric/organisation.ts
 import { logFileIn } from '../../cli/machine/launch.ts';
 import { compileLibrary, SoftToken, skipReason } from '../fabric/hsm/soft-token.ts';
 import { startNetwork } from '../fabric/support/cli-network.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 t.setTimeout(300_000);
 

@@ -31,7 +31,7 @@ import {
   greetingText,
   nextProtocol,
 } from '../networks/other-versions.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { ServedChains } from './served-chains.ts';
 
 const nextProgram = await buildNextVersion(t);

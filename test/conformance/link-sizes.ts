@@ -7,8 +7,8 @@ import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
-import { until } from '../support/test-api.ts';
 import { createTransportGroup, type Provider } from '../support/transport-group.ts';
+import { until } from '../support/until.ts';
 
 /** `otherPeers`: the number of connections that its other channels have. */
 async function start(t: Test, options: RdmaOptions, otherPeers: number) {

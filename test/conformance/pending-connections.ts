@@ -18,8 +18,8 @@ import { linkTokensBytes, rings } from '../../rdma-binding/interface.ts';
 import { RecordingDevice } from '../support/recording-device.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
 import { createProof } from '../support/signing.ts';
-import { until } from '../support/test-api.ts';
 import { createTransportGroup, type Provider } from '../support/transport-group.ts';
+import { until } from '../support/until.ts';
 
 type Member = { transport: Transport; recorder: RecordingReceiver };
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import t, { type Test } from 'tap';
 import { ClientSocket } from '../../coordination/gateway/client-socket.ts';
-import { until } from '../support/programs.ts';
+import { until } from '../support/until.ts';
 
 async function openPair(t: Test) {
   const server = createServer().listen(0, '127.0.0.1');

@@ -1,12 +1,13 @@
 /** The TypeScript client and its recipes. */
+
 import { once } from 'node:events';
 import t from 'tap';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { CoordinationClient } from '../../coordination/client/client.ts';
 import type { NodeChange } from '../../coordination/client/types.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { startFaultyProxy } from '../support/faulty-proxy.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { connectClient, startGateway, textOf } from './service.ts';
 import { Workload } from './workload.ts';
 
@@ -72,7 +73,7 @@ t.test(
 );
 
 t.test('client: says why it cannot connect', async (t) => {
-  const gateways = [`127.0.0.1:${await findFreeBasePort(1)}`];
+  const gateways = [`127.0.0.1:${await reserveBasePort(t)}`];
   await t.rejects(CoordinationClient.connect({ gateways, firstRetryMs: 0 }), /ECONNREFUSED/);
   await t.rejects(CoordinationClient.connect({ gateways: ['http://x'] }), TypeError);
 });
@@ -94,7 +95,7 @@ t.test('client: pages have each child once, while others are added', async (t) =
 t.test('client: each write takes effect once while connections break', async (t) => {
   const first = await startGateway(t);
   const faults = { chunkBytesMax: 200, breakProbability: 0, isBlackhole: false };
-  const basePort = await findFreeBasePort(2);
+  const basePort = await reserveBasePort(t);
   const proxies = [first, await startGateway(t, first.chain)].map((gateway, index) => {
     const address = `127.0.0.1:${basePort + index}`;
     return { address, proxy: startFaultyProxy(address, gateway.address, faults) };

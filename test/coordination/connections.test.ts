@@ -2,7 +2,7 @@
 import t from 'tap';
 import { outstandingOf } from '../../coordination/gateway/view.ts';
 import { codes, opcodes, xids } from '../../coordination/wire/protocol.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { createBody, jute, RawClient } from './raw-client.ts';
 import { startGateway } from './service.ts';
 

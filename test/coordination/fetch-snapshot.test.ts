@@ -23,7 +23,7 @@ import { generateSigner } from '../../ledger/crypto/node.ts';
 import { fastestSigner } from '../../ledger/crypto/sodium.ts';
 import { headerTypes, serializedIdentity, signedEnvelope } from '../../ledger/envelope.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { MemoryChain } from './memory-chain.ts';
 import { checkBackup, fetchTree, keptBlocks, startWriter } from './pruning-service.ts';
 import { connectClient, keepGateway, textOf } from './service.ts';

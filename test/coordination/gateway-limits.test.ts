@@ -9,7 +9,7 @@ import { isInSubtree } from '../../coordination/wire/paths.ts';
 import { codes, opcodes, watchModes, xids } from '../../coordination/wire/protocol.ts';
 import { writeText } from '../../ledger/coordination/jute.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { jute, RawClient, sendWord } from './raw-client.ts';
 import { connectClient, startGateway } from './service.ts';
 

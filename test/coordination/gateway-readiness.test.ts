@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap';
 import type { OrdererState } from '../../coordination/gateway/readiness.ts';
 import { answerWord } from '../../coordination/gateway/words.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { MemoryChain } from './memory-chain.ts';
 import { RawClient, sendWord } from './raw-client.ts';
 import { startGateway } from './service.ts';

@@ -4,7 +4,7 @@ import { digestOf } from '../../coordination/gateway/identities.ts';
 import { codes, frameBytesMax, opcodes, xids } from '../../coordination/wire/protocol.ts';
 import { JuteReader } from '../../ledger/coordination/jute.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { MemoryChain } from './memory-chain.ts';
 import { createBody, jute, RawClient, sendWord } from './raw-client.ts';
 import { connectClient, startGateway, textOf } from './service.ts';

@@ -7,7 +7,7 @@ import { findZooKeeper, startZooKeeper } from '../../bench/coordination/zookeepe
 import { importZooKeeper } from '../../coordination/import/import.ts';
 import { readZooKeeper } from '../../coordination/import/read-folder.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { readTree, writeRandomly } from './ensemble-writes.ts';
 import {
   referenceProperties,

@@ -10,7 +10,7 @@ import { toStoredAcl } from '../../coordination/state/stored-acls.ts';
 import { type Node, newNode } from '../../coordination/state/tree.ts';
 import { codes, opcodes } from '../../coordination/wire/protocol.ts';
 import { JuteReader } from '../../ledger/coordination/jute.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { readTree } from './ensemble-writes.ts';
 import { superDigest } from './installed-zookeeper.ts';
 import { MemoryChain } from './memory-chain.ts';

@@ -8,7 +8,7 @@ import { readSnapshot, writeSnapshot } from '../../coordination/chain/snapshot-f
 import { defaultLimits } from '../../coordination/state/limits.ts';
 import { codes, opcodes } from '../../coordination/wire/protocol.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import type { MemoryChain } from './memory-chain.ts';
 import { createBody, jute } from './raw-client.ts';
 import { startGateway } from './service.ts';

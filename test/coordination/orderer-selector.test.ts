@@ -5,7 +5,7 @@ import {
   type OrdererConnection,
   OrdererSelector,
 } from '../../coordination/chain/orderer-selector.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { MemoryChain } from './memory-chain.ts';
 
 const createPort = () => ({

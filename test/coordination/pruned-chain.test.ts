@@ -9,7 +9,7 @@ import type { Log } from '../../coordination/chain/log.ts';
 import { OperatorLink } from '../../coordination/chain/operator-link.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { MemoryChain } from './memory-chain.ts';
 import { startWriter as startPruning } from './pruning-service.ts';
 import { connectClient, keepGateway, startGateway, textOf } from './service.ts';

@@ -11,7 +11,7 @@ import { defaultLimits } from '../../coordination/state/limits.ts';
 import { encodeBlock, hashData, parseBlock } from '../../ledger/block.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { MemoryChain } from './memory-chain.ts';
 import { checkBackup, fetchTree, pruneHardened, startWriter } from './pruning-service.ts';
 import { connectClient, keepGateway, startGateway, type TestGateway, textOf } from './service.ts';

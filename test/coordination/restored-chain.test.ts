@@ -6,7 +6,7 @@ import type { OrdererConnection } from '../../coordination/chain/orderer-selecto
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { anchorOf } from '../support/anchors.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { MemoryChain } from './memory-chain.ts';
 import { connectClient, keepGateway, textOf } from './service.ts';
 

@@ -5,7 +5,7 @@ import { CoordinationClient } from '../../coordination/client/client.ts';
 import type { CoordinationOptions } from '../../coordination/client/types.ts';
 import { Gateway, type GatewayOptions } from '../../coordination/gateway/gateway.ts';
 import { runGateway } from '../../coordination/gateway/run-gateway.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { MemoryChain } from './memory-chain.ts';
 
 export type TestGateway = {

@@ -5,8 +5,9 @@ import t from 'tap';
 import { idsUpTo } from '../../cli/machine/orderer-ids.ts';
 import { dashboardQueries } from '../networks/monitoring-queries.ts';
 import { makeHosts } from '../support/network-namespaces.ts';
-import { outputOf, skipReason, until } from '../support/programs.ts';
+import { outputOf, skipReason } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { until } from '../support/until.ts';
 import {
   type Container,
   image,

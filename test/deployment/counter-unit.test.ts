@@ -2,9 +2,10 @@
 import { chmodSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { outputOf, readProjectFile, skipReason, until } from '../support/programs.ts';
+import { outputOf, readProjectFile, skipReason } from '../support/programs.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { until } from '../support/until.ts';
 import { makeVolume, runContainer, startContainer } from './containers.ts';
 import { commandOf, valuesOf } from './unit-file.ts';
 

@@ -9,8 +9,9 @@ import t from 'tap';
 import { ordererFolder } from '../../cli/fabric/home.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { makeHosts } from '../support/network-namespaces.ts';
-import { outputOf, readProjectFile, run, skipReason, until } from '../support/programs.ts';
+import { outputOf, readProjectFile, run, skipReason } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { until } from '../support/until.ts';
 import { type Manifest, render } from './chart.ts';
 import {
   type Container,

@@ -11,8 +11,9 @@ import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { commandLine, verbatim } from '../networks/command-line.ts';
 import { findMissing, isForGateways, readAlerts } from '../networks/monitoring-queries.ts';
-import { outputOf, readProjectFile, until } from '../support/programs.ts';
+import { outputOf, readProjectFile } from '../support/programs.ts';
 import { root } from '../support/sources.ts';
+import { until } from '../support/until.ts';
 import { apiPort, createOrderers, hostOf, ids } from './orderers.ts';
 import { commandOf, valuesOf } from './unit-file.ts';
 

@@ -7,9 +7,10 @@ import t from 'tap';
 import { parse } from 'yaml';
 import { verbatim } from '../networks/command-line.ts';
 import { makeHosts } from '../support/network-namespaces.ts';
-import { readProjectFile, run, skipReason, until } from '../support/programs.ts';
+import { readProjectFile, run, skipReason } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
+import { until } from '../support/until.ts';
 import { type Manifest, render } from './chart.ts';
 import {
   type Container,

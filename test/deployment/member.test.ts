@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
 import { makeHosts } from '../support/network-namespaces.ts';
-import { outputOf, readProjectFile, skipReason, until } from '../support/programs.ts';
+import { outputOf, readProjectFile, skipReason } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { until } from '../support/until.ts';
 import { type Manifest, render } from './chart.ts';
 import { type Container, image, makeVolume, runContainer, startContainer } from './containers.ts';
 

@@ -8,7 +8,8 @@ import {
   readAlerts,
   readDashboardTargets,
 } from '../networks/monitoring-queries.ts';
-import { readProjectFile, run, skipReason, until } from '../support/programs.ts';
+import { readProjectFile, run, skipReason } from '../support/programs.ts';
+import { until } from '../support/until.ts';
 import { createOrderers, hostOf, metricsPort } from './orderers.ts';
 
 t.test('alerts: each fires in a unit test', { skip: skipReason('promtool') }, async (t) => {

@@ -10,9 +10,9 @@ import type { Test } from 'tap';
 import { initNetwork } from '../../cli/network/create-network.ts';
 import { ordererHome, tokenFile } from '../../cli/network/home.ts';
 import { ordererProgram } from '../../cli/network/orderers.ts';
-import { until } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
+import { until } from '../support/until.ts';
 
 export const publicName = 'ledger.example.com';
 export const ids = [1, 2, 3, 4];

@@ -6,7 +6,8 @@ import { connect } from 'node:http2';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { clientsFile } from '../../cli/network/home.ts';
-import { readProjectFile, skipReason, toolEnvironment, until } from '../support/programs.ts';
+import { readProjectFile, skipReason, toolEnvironment } from '../support/programs.ts';
+import { until } from '../support/until.ts';
 import {
   apiPort,
   createOrderers,

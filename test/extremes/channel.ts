@@ -15,7 +15,7 @@ import type { Signer } from '../../ledger/crypto-interface.ts';
 import { checkProposedUpdate } from '../../ledger/updates/proposed-update.ts';
 import { configUpdate } from '../../ledger/updates/update.ts';
 import { approvalsOf, termsOf } from '../support/consortium-parties.ts';
-import { until } from '../support/programs.ts';
+import { until } from '../support/until.ts';
 import { type Case, settingsOf } from './settings.ts';
 
 export type Keys = {

@@ -1,16 +1,17 @@
 /** An orderer with the files that Kubernetes and the charts for Fabric make, and with renewed ones. */
+
 import { once } from 'node:events';
 import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import t, { type Test } from 'tap';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';
 import { startOrderer } from '../../fabric/orderer.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
 import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { LogEntry } from '../../orderer/observability/log.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import {
   type CertificateOptions,
   extensions,
@@ -157,7 +158,7 @@ t.test(
 );
 
 t.test('chart files: the port for the cluster has its own certificate', async (t) => {
-  const port = await findFreeBasePort(1, undefined, (basePort) => [basePort]);
+  const port = await reserveBasePort(t);
   const { orderer } = await start(t, {
     ORDERER_GENERAL_CLUSTER_LISTENADDRESS: '127.0.0.1',
     ORDERER_GENERAL_CLUSTER_LISTENPORT: String(port),

@@ -1,4 +1,5 @@
 /** What Fabric's orderer has from the host: tokens and roles, metrics of channels, and draining. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -17,18 +18,17 @@ import {
   settingsFile,
 } from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
-import { portsOf } from '../../cli/fabric/orderers.ts';
 import { ParticipationClient, readAdminTls } from '../../cli/fabric/participation.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import {
   counterSeries,
   findMissing,
   isForGateways,
   readAlerts,
 } from '../networks/monitoring-queries.ts';
-import { until } from '../support/programs.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { until } from '../support/until.ts';
 
 const channel = 'mychannel';
 /** An orderer has these only after a fault. */
@@ -40,7 +40,7 @@ const faultSeries = [
 
 t.test('Fabric’s orderer: has roles, the metrics of the alerts, and a drain time', async (t) => {
   const home = join(await makeTempFolder(t), 'network');
-  const network = { basePort: await findFreeBasePort(1, undefined, portsOf) };
+  const network = { basePort: await reserveBasePort(t) };
   const organisations = parseOrganisations(['Org1']);
   const orderers = [1, 2, 3, 4];
   await createFabricNetwork(home, { ...network, channel, peers: '3', orderers, organisations });

@@ -6,7 +6,8 @@ import { loadLocalMsp } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { textField } from '../../ledger/protobuf.ts';
-import { skipReason, until } from '../support/programs.ts';
+import { skipReason } from '../support/programs.ts';
+import { until } from '../support/until.ts';
 import { createUpdate } from './support/config-updates.ts';
 import { IngressNetwork } from './support/ingress-network.ts';
 

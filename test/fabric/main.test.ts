@@ -12,9 +12,8 @@ import {
   ordererFolder,
 } from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
-import { portsOf } from '../../cli/fabric/orderers.ts';
 import { ParticipationClient, readAdminTls } from '../../cli/fabric/participation.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
@@ -69,7 +68,7 @@ t.test('executable: a start that fails names the cause', async (t) => {
 
 t.test('executable: serves joined channels again after a restart', async (t) => {
   const home = join(await makeTempFolder(t), 'network');
-  const basePort = await findFreeBasePort(1, undefined, portsOf);
+  const basePort = await reserveBasePort(t);
   const channel = 'mychannel';
   await createFabricNetwork(home, {
     channel,

@@ -8,7 +8,6 @@ import { ChannelCredentials } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
 import { histogram } from '../../base/metrics/metric.ts';
 import { HistogramSeries } from '../../base/metrics/series.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import type { Credentials } from '../../fabric/channels/own-credentials.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';
 import { type OpenChannels, type OrdererOptions, startOrderer } from '../../fabric/orderer.ts';
@@ -17,6 +16,7 @@ import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { TestOrganisation } from '../support/fabric/organisation.ts';
 import { createHttpClient } from '../support/http-client.ts';
 import { root } from '../support/sources.ts';
@@ -216,7 +216,7 @@ t.test('orderer: a statsd server gets the metrics', async (t) => {
 
 t.test('orderer: a port for other orderers is open besides, if it is set', async (t) => {
   const { settings } = await prepare(t);
-  const port = await findFreeBasePort(1, undefined, (basePort) => [basePort]);
+  const port = await reserveBasePort(t);
   const cluster = { ...settings.cluster, listen: { host: '127.0.0.1', port } };
   const { openChannels } = memoryChannels();
   const { close, addresses } = await start({ settings: { ...settings, cluster }, openChannels })

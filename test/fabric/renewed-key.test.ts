@@ -1,4 +1,5 @@
 /** A lone orderer of a Raft channel gets a new TLS key before any config update, as from cert-manager. */
+
 import { spawn } from 'node:child_process';
 import { createPrivateKey } from 'node:crypto';
 import { once } from 'node:events';
@@ -8,22 +9,21 @@ import t from 'tap';
 import { createFabricNetwork } from '../../cli/fabric/create-network.ts';
 import * as homes from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
-import { portsOf } from '../../cli/fabric/orderers.ts';
 import { createIdentity } from '../../cli/fabric/organisation.ts';
 import { ParticipationClient, readAdminTls } from '../../cli/fabric/participation.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { keptKeysFile, readKeptKeys } from '../../fabric/channels/kept-keys.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 import { withoutIdentities } from './support/registrars.ts';
 
 t.test('renewed key: the listed one outlasts a restart, until an update replaces it', async (t) => {
   const parent = await makeTempFolder(t);
   const [home, channel] = [join(parent, 'network'), 'mychannel'];
-  const basePort = await findFreeBasePort(1, undefined, portsOf);
+  const basePort = await reserveBasePort(t);
   const organisations = parseOrganisations(['Org1']);
   await createFabricNetwork(home, {
     channel,

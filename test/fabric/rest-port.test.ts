@@ -1,4 +1,5 @@
 /** The REST port of a whole orderer in this process, with mutual TLS. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { Agent } from 'node:https';
 import { join } from 'node:path';
@@ -13,8 +14,6 @@ import {
   settingsFile,
 } from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
-import { portsOf } from '../../cli/fabric/orderers.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { createEnvelope } from '../../client/create-envelope.ts';
 import { type FabricRegistrar, openRegistrar } from '../../fabric/channels/registrar.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';
@@ -25,15 +24,16 @@ import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
 import { createConfigBlock } from '../../ledger/config/fabric-genesis.ts';
 import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import { SharedPorts } from '../../orderer/transport/shared-port.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { TestAuthority } from '../support/fabric/certificates.ts';
 import { createHttpClient } from '../support/http-client.ts';
-import { until } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { until } from '../support/until.ts';
 
 const network = await createFabricNetwork(join(await makeTempFolder(t), 'network'), {
   channel: 'mychannel',
   peers: '3',
-  basePort: await findFreeBasePort(4, undefined, portsOf),
+  basePort: await reserveBasePort(),
   orderers: [1, 2, 3, 4],
   organisations: parseOrganisations(['Org1']),
 });

@@ -10,7 +10,6 @@
 import { once } from 'node:events';
 import { blocksType } from '../../api/http/media-types.ts';
 import { pidFileIn } from '../../cli/machine/launch.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { writePidFile } from '../../cli/machine/processes.ts';
 import { ordererKeyFile } from '../../cli/network/create-network.ts';
 import {
@@ -37,6 +36,7 @@ import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import type { Recipient, Transport } from '../../orderer/transport/transport.ts';
 import { createBody, jute } from '../coordination/raw-client.ts';
+import { reserveBasePort } from '../networks/ports.ts';
 import { certifiedBlock } from '../support/certified-block.ts';
 import {
   type Answer,
@@ -50,7 +50,7 @@ const id = 1;
 const network = openNetwork(networkHome());
 const home = ordererHome(network.home, id);
 const signer = loadIdentity(ordererKeyFile(home));
-const innerPort = await findFreeBasePort(1);
+const innerPort = await reserveBasePort();
 const inner = new NodeConnection(`http://127.0.0.1:${innerPort}`, network.channel);
 const innerChain = new RemoteChain(inner.url, network.channel);
 

@@ -11,9 +11,9 @@ import type { JournalOptions } from '../../orderer/journal/journal-options.ts';
 import { fillerByte } from '../../orderer/journal/segment-files.ts';
 import { type JournalUnderTest, journalSuite } from '../conformance/journal.ts';
 import { copyLiveFolder } from '../support/live-copy.ts';
-import { until } from '../support/programs.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { until } from '../support/until.ts';
 import { VirtualDisk } from '../support/virtual-disk.ts';
 
 const genesis = new Uint8Array(32).fill(7);

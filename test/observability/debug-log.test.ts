@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import t from 'tap';
 import { encodeList } from '../../ledger/envelope.ts';
-import { until } from '../support/test-api.ts';
 import { TestCluster } from '../support/test-cluster.ts';
+import { until } from '../support/until.ts';
 
 type Line = { readonly message: string; readonly reason?: string; readonly orderer?: number };
 

@@ -5,8 +5,8 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { portOf } from '../support/orderer-port.ts';
-import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const certified = { wait: 'certified', timeoutMs: 60_000 } as const;
 

@@ -19,8 +19,8 @@ import {
 import { concat } from '../../ledger/protobuf.ts';
 import { portOf } from '../support/orderer-port.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
-import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 const utf8 = (value: string): Uint8Array => new TextEncoder().encode(value);

@@ -18,7 +18,7 @@ import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { type Batch, readBatch } from '../../orderer/payload/batch.ts';
 import { ByzantinePeer } from '../support/byzantine-peer.ts';
 import { pbftStateOf } from '../support/pbft.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const digest = 'ab'.repeat(32);
 const zeros = '00'.repeat(32);

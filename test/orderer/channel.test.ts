@@ -8,8 +8,8 @@ import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { Auditor } from '../support/auditor.ts';
 import { memoryStore } from '../support/memory-store.ts';
 import { pbftStateOf } from '../support/pbft.ts';
-import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const certified = { wait: 'certified', timeoutMs: 60_000 } as const;
 

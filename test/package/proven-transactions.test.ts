@@ -15,7 +15,8 @@ import {
   verifyReceipt,
 } from '../../package/node.ts';
 import { type FakeOptions, transactionIdOf, Writer } from '../support/fake-port.ts';
-import { startTestApi, until } from '../support/test-api.ts';
+import { startTestApi } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const { signer } = new Writer();
 const order = { signer, idempotencyKey: 'order-17', data: 'two chairs' };

@@ -6,7 +6,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { version } from '../../base/version.ts';
 import { listProjectFiles, makeCheckout } from '../ci/checkout.ts';
-import { readProjectFile, skipReason as toolsSkipReason, until } from '../support/programs.ts';
+import { readProjectFile, skipReason as toolsSkipReason } from '../support/programs.ts';
+import { until } from '../support/until.ts';
 
 export const skipReason = (): string | false =>
   toolsSkipReason('helm', `${process.arch === 'arm64' ? 'x86_64' : 'aarch64'}-linux-gnu-g++`);

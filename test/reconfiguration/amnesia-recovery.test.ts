@@ -14,8 +14,8 @@ import { Metrics } from '../../orderer/observability/metrics.ts';
 import { AmnesiaRecovery } from '../../orderer/reconfiguration/amnesia-recovery.ts';
 import { hasVotingQuorum } from '../../orderer/reconfiguration/observer-mode.ts';
 import { OwnCounter } from '../../orderer/reconfiguration/own-counter.ts';
-import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const certified = { wait: 'certified', timeoutMs: 60_000 } as const;
 

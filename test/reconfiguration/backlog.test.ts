@@ -2,8 +2,8 @@
 import t, { type Test } from 'tap';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import { readinessChecks } from '../../orderer/api-adapter/readiness-checks.ts';
-import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const certified = { wait: 'certified', timeoutMs: 60_000 } as const;
 const all = [0, 1, 2, 3];

@@ -8,8 +8,8 @@ import { versionGates } from '../../orderer/encoding/protocol-versions.ts';
 import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
 import { unknownPeer } from '../../orderer/transport/transport.ts';
 import { Auditor } from '../support/auditor.ts';
-import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const certified = { wait: 'certified', timeoutMs: 60_000 } as const;
 

@@ -14,8 +14,8 @@ import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
 import { hasVotingQuorum } from '../../orderer/reconfiguration/observer-mode.ts';
 import { unknownPeer } from '../../orderer/transport/transport.ts';
 import { createCounter, entryOf } from '../support/memory-counter.ts';
-import { until } from '../support/test-api.ts';
 import { TestCluster } from '../support/test-cluster.ts';
+import { until } from '../support/until.ts';
 
 const certified = { wait: 'certified', timeoutMs: 20_000 } as const;
 const all = [0, 1, 2];

@@ -13,8 +13,8 @@ import type { Batch, BatchHeader } from '../../orderer/payload/batch.ts';
 import type { PeerId, Receiver, Transport } from '../../orderer/transport/transport.ts';
 import { encodeRegister, type Register, registerIndex } from './pbft.ts';
 import { sealBatch } from './seal-batch.ts';
-import { until } from './test-api.ts';
 import { TestCluster, type TestOrderer } from './test-cluster.ts';
+import { until } from './until.ts';
 
 type ReportedSuspicion = {
   /** The orderer that logged the suspicion. */

@@ -3,7 +3,6 @@ import { spawn, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { skipReason as namespacesSkipReason } from './network-namespaces.ts';
 import { root } from './sources.ts';
 
@@ -43,9 +42,4 @@ export async function outputOf(command: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await run(command);
   if (code !== 0) throw new Error(`${command.join(' ')}: exit code ${code}\n${stderr}${stdout}`);
   return stdout;
-}
-
-/** The time limit is that of the test file. */
-export async function until(isTrue: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await isTrue())) await sleep(100);
 }

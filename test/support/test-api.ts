@@ -39,8 +39,3 @@ export async function startTestApi(
   const url = await testApi.app.listen({ host: '127.0.0.1', port: 0 });
   return { ...testApi, url, tcpPort: Number(new URL(url).port) };
 }
-
-/** Resolves when the condition is true. It is checked about every millisecond. */
-export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 1));
-}

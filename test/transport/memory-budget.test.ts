@@ -10,7 +10,7 @@ import { LinkSizes } from '../../orderer/transport/link-sizes.ts';
 import { registeredBytesOf, selectLinkSize } from '../../orderer/transport/memory-budget.ts';
 import { claimMemory } from '../../orderer/transport/memory-claims.ts';
 import { SharedPorts } from '../../orderer/transport/shared-port.ts';
-import { until } from '../support/test-api.ts';
+import { until } from '../support/until.ts';
 
 const registersOf = (n: number): number => (2 + n) * defaultSettings.window;
 const demandOf = (n: number) => ({ peerCount: n - 1, registerCount: registersOf(n) });

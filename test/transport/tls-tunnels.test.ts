@@ -13,7 +13,7 @@ import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import { clusterOfTunnel, isTls, TlsTunnels } from '../../orderer/transport/tls-tunnels.ts';
 import { TestAuthority } from '../support/fabric/certificates.ts';
-import { until } from '../support/programs.ts';
+import { until } from '../support/until.ts';
 
 const cluster = new Uint8Array(32).fill(7);
 const { certificate, privateKeyPem: privateKey } = new TestAuthority('ca').issue({ name: 'o' });

@@ -15,9 +15,9 @@ import {
   expectExchange,
 } from '../conformance/channels.ts';
 import { linkSizesSuite } from '../conformance/link-sizes.ts';
-import { until } from '../support/programs.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
 import { loopbackAddress } from '../support/test-addresses.ts';
+import { until } from '../support/until.ts';
 
 channelsSuite('tcp');
 linkSizesSuite('tcp');

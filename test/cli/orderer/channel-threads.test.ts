@@ -1,7 +1,7 @@
 /** Channels with one consenter each that share one thread, and are used through their proxies. */
+
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import type { ChannelPort } from '../../../api/port.ts';
 import { initNetwork } from '../../../cli/network/create-network.ts';
@@ -17,6 +17,7 @@ import { SharedPorts } from '../../../orderer/transport/shared-port.ts';
 import { makeFurtherGenesis } from '../../networks/further-channels.ts';
 import type { FaultyCalls } from '../../orderer/faulty-kind.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
+import { until } from '../../support/until.ts';
 
 type TestChannel = HostedChannel<never, FaultyCalls>;
 
@@ -70,10 +71,6 @@ const certified = { wait: 'certified', timeoutMs: 60_000 } as const;
 async function order({ running }: TestChannel): Promise<unknown> {
   const { port } = running!;
   return (await port.submit(listOf(port, 1), certified))?.item(0);
-}
-
-async function until(isDone: () => boolean): Promise<void> {
-  while (!isDone()) await sleep(10);
 }
 
 t.test(

@@ -18,10 +18,10 @@ import { Pruner } from '../../../orderer/pruning/pruner.ts';
 import { verbatim } from '../../networks/command-line.ts';
 import { startNetwork, startOrderers } from '../../networks/network.ts';
 import { sizeOf } from '../../support/folder-size.ts';
-import { until } from '../../support/programs.ts';
 import { SignedChain } from '../../support/signed-chain.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { namedEnvelope, nextBlock } from '../../support/unsigned-chain.ts';
+import { until } from '../../support/until.ts';
 
 /** Each transaction is decided before the next one is sent, so each has a block of its own. */
 async function write(base: string, bytes: number): Promise<void> {

@@ -1,14 +1,15 @@
 /** Signals that services and logrotate send to the process of an orderer. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import { initNetwork } from '../../../cli/network/create-network.ts';
 import { ordererHome } from '../../../cli/network/home.ts';
 import { ordererProgram } from '../../../cli/network/orderers.ts';
+import { reserveBasePort } from '../../networks/ports.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 
 t.test('signals: SIGHUP opens the log again, SIGUSR1 and SIGUSR2 do nothing', async (t) => {
@@ -18,7 +19,7 @@ t.test('signals: SIGHUP opens the log again, SIGUSR1 and SIGUSR2 do nothing', as
     orderers: 4,
     writers: 'anyone',
     durability: 'sync',
-    basePort: await findFreeBasePort(4),
+    basePort: await reserveBasePort(t),
   });
   const log = join(home, 'log');
   const output = openSync(log, 'a');

@@ -1,9 +1,9 @@
 /** An orderer whose ledger is slow to read shows its progress before its channel is open. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import { initNetwork } from '../../../cli/network/create-network.ts';
 import { fetchHealth } from '../../../cli/network/health.ts';
 import { apiUrl, ordererHome } from '../../../cli/network/home.ts';
@@ -11,11 +11,12 @@ import { BlockFiles } from '../../../ledger/store/block-files.ts';
 import { ProgressWatch } from '../../../orderer/host/channels/progress-watch.ts';
 import { openOrderer } from '../../../orderer/host/rest/orderer.ts';
 import { loadConfig } from '../../../orderer/settings/config.ts';
-import { until } from '../../support/programs.ts';
+import { reserveBasePort } from '../../networks/ports.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
+import { until } from '../../support/until.ts';
 
 t.test('start: /readyz shows the progress while the channel is being opened', async (t) => {
-  const basePort = await findFreeBasePort(1);
+  const basePort = await reserveBasePort(t);
   const network = await initNetwork(join(await makeTempFolder(t), 'network'), {
     channel: 'main',
     orderers: 1,

@@ -1,12 +1,13 @@
 /** Starts the process of an orderer with files that do not fit together. */
+
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import t from 'tap';
-import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import { initNetwork } from '../../../cli/network/create-network.ts';
 import { genesisFile, ordererHome } from '../../../cli/network/home.ts';
 import { ordererProgram } from '../../../cli/network/orderers.ts';
+import { reserveBasePort } from '../../networks/ports.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 
 t.test(
@@ -14,7 +15,7 @@ t.test(
   async (t) => {
     const folder = await makeTempFolder(t);
     const [home, other] = [join(folder, 'own'), join(folder, 'other')];
-    const basePort = await findFreeBasePort(4);
+    const basePort = await reserveBasePort(t);
     for (const each of [home, other])
       await initNetwork(each, {
         channel: 'main',

@@ -6,7 +6,7 @@ import { fabricSettings } from '../../../ledger/config/settings.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { empty } from '../../../ledger/protobuf.ts';
 import { batchSize } from '../../ledger/fabric/test-channel.ts';
-import { until } from '../../support/programs.ts';
+import { until } from '../../support/until.ts';
 import { createUpdate } from '../support/config-updates.ts';
 import { FabricOrderers } from '../support/registrars.ts';
 

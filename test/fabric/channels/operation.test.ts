@@ -9,7 +9,7 @@ import { textField } from '../../../ledger/protobuf.ts';
 import { channelMetrics } from '../../../orderer/host/operations/host-metrics.ts';
 import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';
 import { batchSize } from '../../ledger/fabric/test-channel.ts';
-import { until } from '../../support/programs.ts';
+import { until } from '../../support/until.ts';
 import { createUpdate } from '../support/config-updates.ts';
 import { FabricOrderers } from '../support/registrars.ts';
 

@@ -27,7 +27,7 @@ import { batchSize, changed, value } from '../../ledger/fabric/test-channel.ts';
 import { computeUpdate } from '../../ledger/fabric/test-update.ts';
 import { defaultHostSettings } from '../../support/host-settings.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
-import { until } from '../../support/test-api.ts';
+import { until } from '../../support/until.ts';
 import { compileLibrary, SoftToken, skipReason } from '../hsm/soft-token.ts';
 import { source } from '../support/chain-source.ts';
 import { type ChannelKind, FabricOrderers } from '../support/registrars.ts';

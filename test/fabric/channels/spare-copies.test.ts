@@ -4,7 +4,7 @@ import { toHex } from '../../../base/text.ts';
 import type { OrderResult } from '../../../fabric/channels/channel.ts';
 import { isReady } from '../../../fabric/operations/health.ts';
 import { parseBlock } from '../../../ledger/block.ts';
-import { until } from '../../support/programs.ts';
+import { until } from '../../support/until.ts';
 import { FabricOrderers } from '../support/registrars.ts';
 
 t.test(

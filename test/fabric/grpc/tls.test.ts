@@ -9,7 +9,7 @@ import type { TlsFiles } from '../../../fabric/settings/tls-files.ts';
 import { headerTypes } from '../../../ledger/envelope.ts';
 import { TestAuthority, type TestCertificate } from '../../support/fabric/certificates.ts';
 import { memoryConfig, TestOrganisation } from '../../support/fabric/organisation.ts';
-import { until } from '../../support/programs.ts';
+import { until } from '../../support/until.ts';
 import {
   connect,
   type Ended,

@@ -7,7 +7,7 @@ import { Token } from '../../../fabric/hsm/token.ts';
 import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { LogEntry } from '../../../orderer/observability/log.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
-import { until } from '../../support/test-api.ts';
+import { until } from '../../support/until.ts';
 import { compileLibrary, SoftToken, skiOf, skipReason } from './soft-token.ts';
 
 const library = skipReason() ? '' : compileLibrary(await makeTempFolder(t));

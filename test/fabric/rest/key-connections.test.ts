@@ -1,4 +1,5 @@
 /** Commands prove a key token to Fabric's orderer, too. That must not open a port that demands client certificates. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -8,16 +9,15 @@ import { parseDocument } from 'yaml';
 import { createFabricNetwork } from '../../../cli/fabric/create-network.ts';
 import { ordererFolder, restPort, settingsFile } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
-import { portsOf } from '../../../cli/fabric/orderers.ts';
-import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import { createKeyFetch, createRandomIdentity } from '../../../client/key-connection.ts';
-import { until } from '../../support/programs.ts';
+import { reserveBasePort } from '../../networks/ports.ts';
 import { root } from '../../support/sources.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
+import { until } from '../../support/until.ts';
 
 t.test('REST for Fabric: takes key connections, unless it demands certificates', async (t) => {
   const home = join(await makeTempFolder(t), 'network');
-  const network = { basePort: await findFreeBasePort(1, undefined, portsOf) };
+  const network = { basePort: await reserveBasePort(t) };
   const organisations = parseOrganisations(['Org1']);
   const options = { channel: 'mychannel', peers: '3', orderers: [1, 2, 3, 4] } as const;
   await createFabricNetwork(home, { ...network, ...options, organisations });

@@ -2,6 +2,7 @@
  * Orderers as processes, whose addresses are `o1.localhost:P`, `o2.localhost:P` and so on. Each listens
  * at another port, so they reach each other only through a proxy at P that routes by TLS server name.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -18,15 +19,15 @@ import {
   restPort,
 } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
-import { portsOf } from '../../../cli/fabric/orderers.ts';
-import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import { createEnvelope } from '../../../client/create-envelope.ts';
 import type { readinessOf } from '../../../fabric/operations/health.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
+import { reserveBasePort } from '../../networks/ports.ts';
 import { createHttpClient } from '../../support/http-client.ts';
-import { toolEnvironment, until } from '../../support/programs.ts';
+import { toolEnvironment } from '../../support/programs.ts';
 import { root } from '../../support/sources.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
+import { until } from '../../support/until.ts';
 import { encodeForm } from '../participation/form.ts';
 
 /** The last one is no consenter. */
@@ -49,7 +50,7 @@ export class IngressNetwork {
 
   static async create(t: Test): Promise<IngressNetwork> {
     const folder = await makeTempFolder(t);
-    const basePort = await findFreeBasePort(ids.length + 1, undefined, portsOf);
+    const basePort = await reserveBasePort(t);
     const network = await createFabricNetwork(join(folder, 'network'), {
       channel: 'mychannel',
       peers: '3',

@@ -7,7 +7,7 @@ import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
 import type { LogEntry } from '../../../orderer/observability/log.ts';
 import type { HostSettings } from '../../../orderer/settings/host-settings.ts';
 import { defaultHostSettings } from '../../support/host-settings.ts';
-import { until } from '../../support/programs.ts';
+import { until } from '../../support/until.ts';
 import { FabricOrderers } from './registrars.ts';
 
 type Transport = Partial<HostSettings['transport']>;

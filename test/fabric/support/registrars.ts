@@ -16,9 +16,7 @@ import {
   ordererPort,
 } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
-import { portsOf } from '../../../cli/fabric/orderers.ts';
 import { createIdentity, identityFolder } from '../../../cli/fabric/organisation.ts';
-import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import { createEnvelope } from '../../../client/create-envelope.ts';
 import {
   type FabricRegistrar,
@@ -38,6 +36,7 @@ import { MetricRegistry } from '../../../orderer/host/operations/metric-registry
 import type { LogEntry } from '../../../orderer/observability/log.ts';
 import { SharedPorts } from '../../../orderer/transport/shared-port.ts';
 import { changed, policy } from '../../ledger/fabric/test-channel.ts';
+import { reserveBasePort } from '../../networks/ports.ts';
 import { defaultHostSettings } from '../../support/host-settings.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { settings } from './grpc-fixture.ts';
@@ -77,7 +76,7 @@ export class FabricOrderers {
     const peers = kind === '3' ? '3' : '2.5';
     const folder = await makeTempFolder(t);
     const home = join(folder, 'network');
-    const [channel, basePort] = ['mychannel', await findFreeBasePort(4, undefined, portsOf)];
+    const [channel, basePort] = ['mychannel', await reserveBasePort(t)];
     await createFabricNetwork(home, {
       channel,
       peers,

@@ -1,4 +1,5 @@
 /** The files of a `hybrid` network, with stand-ins for its orderers that answer what a test sets. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
@@ -12,14 +13,13 @@ import {
   ordererFolder,
 } from '../../../cli/fabric/home.ts';
 import { readConfigInForce } from '../../../cli/fabric/orderer-client.ts';
-import { portsOf } from '../../../cli/fabric/orderers.ts';
 import { ParticipationClient } from '../../../cli/fabric/participation.ts';
-import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import type { SubmissionResult } from '../../../fabric/channels/envelope-filters.ts';
 import { accepted } from '../../../fabric/channels/order-result.ts';
 import { encodeBroadcastResponse } from '../../../fabric/grpc/responses.ts';
 import { messageField } from '../../../ledger/protobuf.ts';
 import { proto } from '../../../ledger/protobuf-fields.ts';
+import { reserveBasePort } from '../../networks/ports.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 
 type Script = {
@@ -35,7 +35,7 @@ export async function createScriptedNetwork(t: Test) {
   const network = await createFabricNetwork(join(await makeTempFolder(t), 'home'), {
     channel: 'mychannel',
     peers: '3',
-    basePort: await findFreeBasePort(3, undefined, portsOf),
+    basePort: await reserveBasePort(t),
     orderers: [1, 2, 3],
     hosts: ['127.0.0.1', '127.0.0.2', '127.0.0.3'],
     faultModel: 'hybrid',

@@ -21,8 +21,8 @@ import { channelName, ordererOrg, org1, org2 } from '../../ledger/fabric/test-ch
 import { computeUpdate, updateEnvelope } from '../../ledger/fabric/test-update.ts';
 import { Auditor } from '../../support/auditor.ts';
 import type { TestIdentity } from '../../support/fabric/organisation.ts';
-import { until } from '../../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../../support/test-cluster.ts';
+import { until } from '../../support/until.ts';
 import { groupOf, type Machine, machines, type Plan } from './fabric-plans.ts';
 
 const admins = [ordererOrg.admin, org1.admin, org2.admin];

@@ -4,7 +4,7 @@ import { parseBlock } from '../../../ledger/block.ts';
 import { timeOfBlock } from '../../../ledger/config/config.ts';
 import { encodeList } from '../../../ledger/envelope.ts';
 import { BlockVerifierPool } from '../../../orderer/verification/block-verifier-pool.ts';
-import { until } from '../../support/test-api.ts';
+import { until } from '../../support/until.ts';
 import { FabricCluster, wrapPlan } from './fabric-cluster.ts';
 import { machines, organisation, type Plan, planOf, withConsenter } from './fabric-plans.ts';
 

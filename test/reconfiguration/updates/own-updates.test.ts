@@ -7,8 +7,8 @@ import { encodeList, serializedIdentity } from '../../../ledger/envelope.ts';
 import { type ConfigChange, configUpdate } from '../../../ledger/updates/update.ts';
 import { Auditor } from '../../support/auditor.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
-import { until } from '../../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../../support/test-cluster.ts';
+import { until } from '../../support/until.ts';
 import { seeds } from './seeds.ts';
 
 const certified = { wait: 'certified', timeoutMs: 20_000 } as const;
