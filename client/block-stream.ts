@@ -7,7 +7,7 @@ import type { KnownBlock } from '../api/formats/positions.ts';
 import { sleep } from '../base/waits.ts';
 import { LastBlock } from './abandoned-blocks.ts';
 import { type BlockName, encodeBlockName, isBlockNumber } from './arguments.ts';
-import { readEvents } from './event-reader.ts';
+import { readEvents } from './event-feed.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { type Fetch, fetchSmallJson, ResponseError, request } from './request.ts';
 import { StreamAttempts } from './stream-attempts.ts';

@@ -34,8 +34,8 @@ import { LogReader } from './log-reader.ts';
 import type { ClientOptions } from './options.ts';
 import { type ProvenSubmission, submitAndProve } from './proven-submission.ts';
 import { type KeyQuery, type ProvenTransaction, Prover } from './prover.ts';
+import { asBytes, Requester } from './reader.ts';
 import { parseJson, type ResponseContent, ResponseError } from './request.ts';
-import { asBytes, Requester } from './requester.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 import {
   streamBlocks,
@@ -43,8 +43,8 @@ import {
   streamTransactions,
   type TransactionStreamOptions,
 } from './streams.ts';
-import type { TransactionQuery } from './transaction-pages.ts';
-import { checkReceipt, PlaceCheck } from './verified-reads.ts';
+import { checkReceipt, PlaceCheck } from './transaction-json.ts';
+import type { TransactionQuery } from './transaction-lists.ts';
 import { VerifiedRequests } from './verified-requests.ts';
 import { makeWitnessRequest } from './witness-request.ts';
 

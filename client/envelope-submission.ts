@@ -20,7 +20,7 @@ import {
   verdictOf,
   withUnknownOutcome,
 } from './request.ts';
-import type { PlaceCheck } from './verified-reads.ts';
+import type { PlaceCheck } from './transaction-json.ts';
 
 export type Submission = {
   readonly ranking: OrdererRanking;

@@ -22,9 +22,9 @@ import type { CurrentChain } from './current-chain.ts';
 import { type Attempt, hedgedRequest, slowResponseMsMax } from './hedged-request.ts';
 import { rootOf, type VerifiedConfig } from './light/configs.ts';
 import { witnessCount } from './light/witnesses.ts';
+import type { Requester } from './reader.ts';
 import { fetchBody, ProblemError, rejectedResponse, totalFailure } from './request.ts';
-import type { Requester } from './requester.ts';
-import { readPlace } from './verified-reads.ts';
+import { readPlace } from './transaction-json.ts';
 
 /** Time without any data after which a request counts as failed. */
 const timeoutMs = 10_000;

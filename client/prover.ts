@@ -29,6 +29,7 @@ import { type DecodedEnvelope, decodeEnvelope } from './create-envelope.ts';
 import type { CurrentChain } from './current-chain.ts';
 import { hedgedRequest, slowResponseMsMax } from './hedged-request.ts';
 import { OrdererRanking } from './orderer-ranking.ts';
+import type { Read, Requester } from './reader.ts';
 import {
   createProblemError,
   hasProblem,
@@ -39,7 +40,6 @@ import {
   rejectedResponse,
   totalFailure,
 } from './request.ts';
-import type { Read, Requester } from './requester.ts';
 
 export type ProvenTransaction = DecodedEnvelope & {
   readonly block: number;

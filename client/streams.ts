@@ -19,8 +19,8 @@ import type {
   VerifiedTransaction,
 } from './chain-verifier.ts';
 import type { CurrentChain } from './current-chain.ts';
-import type { Requester } from './requester.ts';
-import { checkFirstOfTime } from './verified-reads.ts';
+import type { Requester } from './reader.ts';
+import { checkFirstOfTime } from './transaction-json.ts';
 
 export type TransactionStreamOptions = Pick<
   StreamOptions,

@@ -18,10 +18,9 @@ import type { VerifiedHeader } from './chain-verifier.ts';
 import type { CurrentChain, StoredBlock } from './current-chain.ts';
 import { type Attempt, hedgedRequest } from './hedged-request.ts';
 import { OrdererRanking } from './orderer-ranking.ts';
+import { asBytes, type Read, type Requester } from './reader.ts';
 import { parseJson, ResponseError, rejectedResponse, totalFailure } from './request.ts';
-import { asBytes, type Read, type Requester } from './requester.ts';
 import { withDetail } from './streams.ts';
-import type { TransactionQuery } from './transaction-pages.ts';
 import {
   blockNumberOf,
   checkFirstOfTime,
@@ -29,7 +28,8 @@ import {
   describeListed,
   readPlace,
   verifyHeader,
-} from './verified-reads.ts';
+} from './transaction-json.ts';
+import type { TransactionQuery } from './transaction-lists.ts';
 
 export class VerifiedRequests {
   readonly #chain: CurrentChain;

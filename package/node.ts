@@ -47,7 +47,7 @@ export type { KeyQuery, ProvenTransaction } from '../client/prover.ts';
 export type { Fetch } from '../client/request.ts';
 export { ProblemError } from '../client/request.ts';
 export type { TransactionStreamOptions } from '../client/streams.ts';
-export type { TransactionQuery } from '../client/transaction-pages.ts';
+export type { TransactionQuery } from '../client/transaction-lists.ts';
 export { CoordinationClient } from '../coordination/client/client.ts';
 export type {
   CoordinationOptions,

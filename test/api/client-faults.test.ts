@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../client/client.ts';
-import { readEvents } from '../../client/event-reader.ts';
+import { readEvents } from '../../client/event-feed.ts';
 import type { FetchInit } from '../../client/request.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';

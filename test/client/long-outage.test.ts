@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { OrdererRanking } from '../../client/orderer-ranking.ts';
-import { Requester } from '../../client/requester.ts';
+import { Requester } from '../../client/reader.ts';
 import { StreamAttempts } from '../../client/stream-attempts.ts';
 
 const orderers = ['http://127.0.0.1:1', 'http://127.0.0.1:2'];

@@ -22,7 +22,7 @@ import { rebuildHeader } from './chain-verifier.ts';
 import type { CurrentChain, StoredBlock } from './current-chain.ts';
 import { parseExactJson } from './exact-json.ts';
 import { ResponseError, rejectedResponse } from './request.ts';
-import type { TransactionQuery } from './transaction-pages.ts';
+import type { TransactionQuery } from './transaction-lists.ts';
 
 export function blockNumberOf(json: { readonly number?: string } | undefined): number {
   if (isBlockNumber(json?.number)) return Number(json?.number);

@@ -16,14 +16,14 @@ import {
   withToken,
 } from './request.ts';
 import { doubledTimeoutMs } from './stall-timer.ts';
+import { blockNumberOf, verifyHeader } from './transaction-json.ts';
 import {
   firstPageStart,
   type PageStart,
   pagePath,
   readPage,
   type TransactionQuery,
-} from './transaction-pages.ts';
-import { blockNumberOf, verifyHeader } from './verified-reads.ts';
+} from './transaction-lists.ts';
 
 /** Throws if the response is invalid. */
 export type Read<T> = (
