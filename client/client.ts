@@ -45,7 +45,7 @@ import {
 } from './streams.ts';
 import { checkReceipt, PlaceCheck } from './transaction-json.ts';
 import type { TransactionQuery } from './transaction-lists.ts';
-import { VerifiedRequests } from './verified-requests.ts';
+import { VerifiedRequests } from './verified-reads.ts';
 import { makeWitnessRequest } from './witness-request.ts';
 
 export type SubmitOptions = {
