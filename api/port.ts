@@ -82,7 +82,13 @@ export type TransactionStatus = {
 /** `envelope` is a copy. The block at `place` is decided, and may not be certified yet. */
 export type SignedForClient =
   | { readonly kind: 'pending'; readonly id: Digest; readonly envelope: Uint8Array }
-  | { readonly kind: 'ordered'; readonly id: Digest; readonly place: Place };
+  /** `hasRivals`: later transactions have the same nonce, because other orderers have signed it too. */
+  | {
+      readonly kind: 'ordered';
+      readonly id: Digest;
+      readonly place: Place;
+      readonly hasRivals?: boolean;
+    };
 
 /** The reads that go to the ledger as they are. */
 export type LedgerReads = Pick<

@@ -49,5 +49,5 @@ export function channelBases(orderers: readonly string[], channel: string | unde
 }
 
 /** A decimal string that is exact as a number. */
-export const isBlockNumber = (number: string | undefined): boolean =>
+export const isBlockNumber = (number: unknown): number is string =>
   typeof number === 'string' && /^\d{1,15}$/.test(number);

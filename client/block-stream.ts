@@ -1,17 +1,28 @@
 /**
- * Follows the chain over `/blocks/stream` or `/headers/stream`. When a stream ends, stalls or fails, it continues with
- * the next block at another orderer, or at the same one after a pause.
+ * Follows the chain over `/blocks/stream` or `/headers/stream`.
+ *
+ * Each block is one question to the scheduler. The orderer of the open stream is asked first. Silence there proves
+ * nothing, because a chain without transactions has no new blocks either. So after the time of silence the other orderers
+ * are asked to report that block, and one that has it opens a stream of its own. The first valid block wins.
  */
-import type { ChainJson, HeaderJson } from '../api/formats/json-types.ts';
+import type { ChainJson, HeaderEventJson, HeaderJson } from '../api/formats/json-types.ts';
 import type { KnownBlock } from '../api/formats/positions.ts';
-import { sleep } from '../base/waits.ts';
-import { LastBlock } from './abandoned-blocks.ts';
-import { type BlockName, encodeBlockName, isBlockNumber } from './arguments.ts';
-import { readEvents } from './event-feed.ts';
-import type { OrdererRanking } from './orderer-ranking.ts';
-import { type Fetch, fetchSmallJson, ResponseError, request } from './request.ts';
-import { StreamAttempts } from './stream-attempts.ts';
-import { type LagCheck, type StreamTimeouts, StreamWatch } from './stream-watch.ts';
+import { anySignal } from '../base/signals.ts';
+import { AbandonedBlockError } from './abandoned-blocks.ts';
+import { encodeBlockName } from './arguments.ts';
+import { EventFeed } from './event-feed.ts';
+import { witnessedNumber } from './light/witnesses.ts';
+import type { OrdererTurn, Reader } from './reader.ts';
+import {
+  type Claimed,
+  hasProblem,
+  parseClaim,
+  ResponseError,
+  smallBytesMax,
+  UnsettledError,
+} from './request.ts';
+import { systemRuntime } from './system-runtime.ts';
+import { blockNumberOf } from './transaction-json.ts';
 
 export type StreamOptions = {
   /** The first block, by number or time. Default: `latest`, the newest one. */
@@ -25,231 +36,252 @@ export type StreamOptions = {
   readonly until?: number | 'latest';
   readonly transactions?: 'ids' | 'full' | 'none';
   /**
-   * Time without a single byte from an orderer, in ms, after which the next one is used. Default
-   * 40,000. Orderers send a comment every 15 s, so a smaller value than that drops healthy streams.
-   * It also limits the time for a block that another orderer has; that limit doubles when it is hit.
+   * Time without a single byte from an orderer, in ms, after which its stream is closed. Default 40,000. Orderers send a
+   * comment every 15 s, so a smaller value than that drops healthy streams. It is also the time for which an orderer may
+   * keep sending a block that another one has, before that one sends it as well.
    */
   readonly stallMs?: number;
   /**
-   * Time without a response from any orderer, in ms, after which the generator throws. Default
-   * 600,000; until the first response, the `firstRetryMs` of the client.
+   * Time, in ms, for which the orderers are asked again while none sends a block or reports that there is no new one.
+   * Default 600,000; until the first response, the `firstRetryMs` of the client.
    */
   readonly retryMs?: number;
   readonly signal?: AbortSignal;
 };
 
-type StreamSource = {
-  readonly ranking: OrdererRanking;
-  readonly fetch: Fetch;
-  readonly firstRetryMs: number;
-};
-
 /** What a stream reads, and what it yields for each block. */
-export type StreamRequest<Event, Item> = {
-  readonly detail: NonNullable<StreamOptions['transactions']> | 'header';
+export type StreamRequest<Item> = {
+  /** The route, up to the parameters of the range. */
+  readonly path: string;
   readonly first: number | Date | 'oldest';
   /** The last block, or Infinity. */
   readonly until: number;
   /** The block that the application has received last: the one before `first`, or a part of that. */
   readonly known: KnownBlock | undefined;
-  /** If it throws, the stream continues with the same block at another orderer. */
-  readonly accept: (event: Event, orderer: string) => Promise<Item>;
+  /** Rejects unless the event is a valid block. `isNewStream`: it is the first event of its stream. */
+  readonly accept: (
+    event: Claimed<HeaderEventJson>,
+    turn: OrdererTurn,
+    isNewStream: boolean,
+  ) => Promise<{ readonly header: HeaderJson; readonly item: Item }>;
 };
 
-const eventStreamType = 'text/event-stream';
-export const defaultStallMs = 40_000;
-const defaultRetryMs = 600_000;
+export const streamRetryMs =
+  (reader: Reader, { retryMs }: StreamOptions) =>
+  () =>
+    retryMs ?? reader.findRetryMs(600_000);
 
-/**
- * Yields the blocks from `first` on. Throws an AggregateError when no orderer has responded for the
- * time limit, or when each fails for a reason that will not pass. Throws an AbandonedBlockError when
- * the chain no longer has the last block.
- */
-export async function* followChain<Event extends HeaderJson, Item>(
-  { ranking, fetch, firstRetryMs }: StreamSource,
-  { detail, first, until, known, accept }: StreamRequest<Event, Item>,
-  options: StreamOptions,
-): AsyncGenerator<Item, void, void> {
-  const { stallMs = defaultStallMs, signal } = options;
-  const getRetryMs = (): number =>
-    options.retryMs ?? (ranking.hasResponded ? defaultRetryMs : firstRetryMs);
-  const attempts = new StreamAttempts(ranking, getRetryMs, signal);
-  const pace = { blockMs: stallMs };
-  /** The orderers for which the first block comes after `until`. */
-  const emptyAt = new Set<string>();
-  const failedAt = new Set<string>();
-  const last = new LastBlock(ranking, fetch, known);
-  if (typeof first === 'number' && first > until) {
-    // The range may be empty because the chain has become shorter.
-    await last.askAll(signal);
-    last.throwIfAbandoned();
+/** An orderer without the awaited block responds after this time. */
+const longPollSeconds = 15;
+
+/** `end`: the orderer says that the first block of the range comes after its last one. */
+type Answer<Item> =
+  | { readonly feed: EventFeed; readonly header: HeaderJson; readonly item: Item }
+  | 'end';
+
+/** The state of the question for one block. */
+type Wait = {
+  readonly feeds: Set<EventFeed>;
+  /** The orderers that have said that there is no new block, since enough of them last did. */
+  readonly idle: Set<string>;
+  /** The orderers whose chain lacks the last block. */
+  readonly denying: Set<string>;
+  /** When an orderer without a stream first had the block. */
+  offeredAtMs?: number;
+};
+
+export class BlockStream<Item> {
+  readonly #reader: Reader;
+  readonly #request: StreamRequest<Item>;
+  readonly #options: StreamOptions;
+  readonly #closed = new AbortController();
+  readonly #signal: AbortSignal;
+  readonly #stallMs: number;
+  #next: StreamRequest<Item>['first'];
+  #last: KnownBlock | undefined;
+  /** The stream that has brought the last block. */
+  #feed: EventFeed | undefined;
+  #pace = { waitedMs: 0, offeredHeight: 0 };
+
+  constructor(reader: Reader, request: StreamRequest<Item>, options: StreamOptions) {
+    this.#reader = reader;
+    this.#request = request;
+    this.#options = options;
+    this.#signal = anySignal(options.signal, this.#closed.signal);
+    this.#stallMs = options.stallMs ?? 40_000;
+    [this.#next, this.#last] = [request.first, request.known];
   }
-  let next = first;
-  /** True if enough orderers report an empty range, or all that respond. */
-  const isEmpty = (): boolean =>
-    typeof next !== 'number' &&
-    emptyAt.size > 0 &&
-    (emptyAt.size >= ranking.witnessCount ||
-      ranking.orderers.every((each) => emptyAt.has(each) || failedAt.has(each)));
-  while (typeof next !== 'number' || next <= until) {
-    const orderer = await attempts.next();
-    const path = detail === 'header' ? 'headers/stream?' : `blocks/stream?transactions=${detail}&`;
-    const range = `from=${encodeBlockName(next)}${until === Infinity ? '' : `&until=${until}`}`;
-    const isBehind = async (signal: AbortSignal): Promise<boolean> => {
-      const awaited = next;
-      const isLeft =
-        (await isBlockElsewhere(ranking, fetch, orderer, awaited, signal)) ||
-        (await last.isAbandonedElsewhere(orderer, signal));
-      return isLeft && next === awaited;
-    };
-    const firstByteMs = Math.min(stallMs, attempts.firstByteTimeoutMs);
-    const timeouts = { firstByteMs, silenceMs: ranking.defaultSilenceMs, stallMs, pace };
-    const isTooSlow = watchPace(ranking, fetch, orderer);
-    let waitingSince = performance.now();
+
+  /** Throws like `Reader.ask`, or an AbandonedBlockError when the chain no longer has the last block. */
+  async *read(): AsyncGenerator<Item, void, void> {
     try {
-      const url = `${orderer}/${path}${range}`;
-      for await (const event of readStream(fetch, url, timeouts, isBehind, signal)) {
-        if (event === 'open') {
-          ranking.hasResponded = true;
-          last.onOpen();
-        } else if (event === 'end') {
-          if (typeof next === 'number' || until === Infinity)
-            throw new ResponseError('the stream ended before its last block');
-          emptyAt.add(orderer);
-          if (isEmpty()) return;
-          break;
-        } else if (event === 'idle') {
-          attempts.onResponse(orderer);
-          await last.onIdle(orderer, signal);
-        } else {
-          const waitMs = performance.now() - waitingSince;
-          const following = followingNumber(event, next);
-          last.checkLink(orderer, event);
-          const item = await accept(event as Event, orderer);
-          last.advance(event);
-          next = following;
-          attempts.onResponse(orderer);
-          yield item;
-          if (next > until) return;
-          if (isTooSlow(next, waitMs)) break;
-          waitingSince = performance.now();
-        }
+      // The range may be empty because the chain has become shorter.
+      if (this.#isPastEnd && this.#last) await this.#ask();
+      while (!this.#isPastEnd) {
+        const startMs = systemRuntime.now();
+        const answer = await this.#ask();
+        if (answer === 'end') return;
+        const { number, hash } = answer.header;
+        this.#next = Number(number) + 1;
+        this.#last = typeof hash === 'string' ? { number: Number(number), hash } : undefined;
+        this.#watchPace(answer.feed, this.#next, systemRuntime.now() - startMs);
+        yield answer.item;
       }
-    } catch (error) {
-      signal?.throwIfAborted();
-      last.throwIfAbandoned();
-      failedAt.add(orderer);
-      if (isEmpty()) return;
-      attempts.onFailure(orderer, error);
+    } finally {
+      this.#closed.abort();
     }
   }
-}
 
-/** The number after this block. Throws if the block is not the expected one. */
-function followingNumber({ number }: HeaderJson, expected: BlockName): number {
-  const isExpected =
-    typeof expected === 'number' ? number === `${expected}` : isBlockNumber(number);
-  if (isExpected) return Number(number) + 1;
-  throw new ResponseError(`received block ${number} instead of ${expected}`);
-}
-
-/**
- * Yields `open` when the orderer responds, then blocks, `idle` when there is no new one, and `end`
- * after the last one. Returns when the orderer asks the client to continue elsewhere. Throws if the
- * stream is interrupted, or if `isBehind` resolves to true while there is no new block.
- */
-async function* readStream(
-  fetch: Fetch,
-  url: string,
-  timeouts: StreamTimeouts,
-  isBehind: LagCheck,
-  signal: AbortSignal | undefined,
-): AsyncGenerator<HeaderJson | 'open' | 'idle' | 'end', void, void> {
-  const watch = new StreamWatch(timeouts, isBehind, signal);
-  try {
-    const { body } = await watch.waitFor(
-      request(url, { fetch, accept: eventStreamType, signal: watch.signal }),
-    );
-    if (body === null) throw new ResponseError('the response has no body');
-    yield 'open';
-    for await (const { event, data } of readEvents(body, (chunk) => watch.waitForChunk(chunk))) {
-      if (event === 'block' || event === 'header') yield parseHeader(data);
-      else if (event === 'end') yield 'end';
-      else if (event === 'comment') {
-        watch.onIdle();
-        yield 'idle';
-      } else {
-        const { reason } = JSON.parse(data) as { readonly reason?: string };
-        if (reason === 'restart' || reason === 'slow') return;
-        throw new ResponseError(`the orderer ended the stream: ${reason}`, true);
-      }
-      watch.onEventHandled();
-    }
-    throw new ResponseError('the stream was interrupted', true);
-  } finally {
-    watch.close();
+  get #isPastEnd(): boolean {
+    return typeof this.#next === 'number' && this.#next > this.#request.until;
   }
-}
 
-function parseHeader(data: string): HeaderJson {
-  const header = JSON.parse(data) as HeaderJson | null;
-  if (typeof header?.number === 'string') return header;
-  throw new ResponseError('an event has no block number');
-}
-
-/**
- * Detects an orderer that lags behind or is partitioned. True if another orderer has the block, and still is the only
- * one after a moment. The first other one that responds decides. False if the signal aborts.
- */
-async function isBlockElsewhere(
-  ranking: OrdererRanking,
-  fetch: Fetch,
-  orderer: string,
-  block: number | Date | 'oldest',
-  signal: AbortSignal,
-): Promise<boolean> {
-  const chain = await askAnother(ranking, fetch, orderer, signal);
-  if (chain === undefined || !hasBlock(chain, block)) return false;
-  await sleep(ranking.shortSilenceMs, signal);
-  return !signal.aborted;
-}
-
-/**
- * Notices an orderer that sends each block of a stream just before the timeout. Call the result after each block, with
- * the time that the client has waited for it. Whenever these times add up to twice the time of silence, another
- * orderer is asked for its height. The result is true if the stream has not reached that height by the next time.
- */
-function watchPace(ranking: OrdererRanking, fetch: Fetch, orderer: string) {
-  let [waitedMs, offeredHeight] = [0, 0];
-  return (height: number, waitMs: number): boolean => {
-    waitedMs += waitMs;
-    if (waitedMs < 2 * ranking.defaultSilenceMs) return false;
-    if (height < offeredHeight) return true;
-    waitedMs = 0;
-    void askAnother(ranking, fetch, orderer).then((chain) => {
-      offeredHeight = Number(chain?.height ?? 0);
+  async #ask(): Promise<Answer<Item>> {
+    const reader = this.#reader;
+    const wait: Wait = {
+      feeds: new Set(this.#feed && [this.#feed]),
+      idle: new Set(),
+      denying: new Set(),
+    };
+    const isAbandoned = (): boolean => wait.denying.size >= reader.witnessCount;
+    const isSettled = (answers: readonly Answer<Item>[], endCount: number): boolean =>
+      isAbandoned() || answers.length >= endCount || answers.some((each) => each !== 'end');
+    const answers = await reader.ask((turn) => this.#attempt(turn, wait), {
+      first: this.#feed?.orderer,
+      signal: this.#signal,
+      retryMs: streamRetryMs(reader, this.#options),
+      waitMs: this.#stallMs,
+      isEnough: (answers) => isSettled(answers, reader.neededCount),
+      isComplete: (answers) => isSettled(answers, reader.witnessCount),
     });
-    return false;
-  };
-}
-
-async function askAnother(
-  ranking: OrdererRanking,
-  fetch: Fetch,
-  orderer: string,
-  signal?: AbortSignal,
-): Promise<ChainJson | undefined> {
-  const others = ranking.orderers.filter((other) => other !== orderer);
-  while (others.length > 0 && !signal?.aborted) {
-    const [other] = others.splice(Math.floor(Math.random() * others.length), 1);
-    const options = { fetch, timeoutMs: ranking.defaultSilenceMs, signal };
-    const chain = await fetchSmallJson<ChainJson>(`${other}/chain`, options).catch(() => undefined);
-    if (isBlockNumber(chain?.height) && typeof (chain?.time ?? '') === 'string') return chain;
+    const answer = answers.find((each) => each !== 'end');
+    this.#feed = answer?.feed;
+    for (const feed of wait.feeds) if (feed !== this.#feed) feed.close();
+    if (answer === undefined && isAbandoned()) throw new AbandonedBlockError(this.#last!.number);
+    return answer ?? 'end';
   }
-  return undefined;
-}
 
-function hasBlock({ height, time }: ChainJson, block: number | Date | 'oldest'): boolean {
-  if (block instanceof Date) return Date.parse(time ?? '') >= block.getTime();
-  return Number(height) > (block === 'oldest' ? 0 : block);
+  async #attempt(turn: OrdererTurn, wait: Wait): Promise<Answer<Item>> {
+    const open = [...wait.feeds].find(({ orderer }) => orderer === turn.source);
+    if (open === undefined) await this.#checkLastBlock(turn, wait);
+    if (this.#isPastEnd) return 'end';
+    if (open === undefined && wait.feeds.size > 0) await this.#awaitOffer(turn, wait);
+    turn.signal.throwIfAborted();
+    const { path, until, accept } = this.#request;
+    const [next, last] = [this.#next, this.#last];
+    const range = `from=${encodeBlockName(next)}${until === Infinity ? '' : `&until=${until}`}`;
+    const options = { fetch: this.#reader.fetch, stallMs: this.#stallMs, signal: this.#signal };
+    const feed = open ?? new EventFeed(turn.source, `${path}${range}`, options);
+    wait.feeds.add(feed);
+    try {
+      let event = await feed.next();
+      for (; event === 'idle'; event = await feed.next()) this.#onIdle(turn, wait);
+      if (event === 'end' && typeof next !== 'number' && until < Infinity) return event;
+      if (event === 'end') throw new ResponseError('the stream ended before its last block');
+      const number = blockNumberOf(event);
+      if (typeof next === 'number' ? number !== next : number > until)
+        throw new ResponseError(`received block ${number} instead of ${next}`);
+      const { header, item } = await accept(event, turn, open === undefined);
+      // A stream that continues within a block receives that block again.
+      if (
+        last === undefined ||
+        last.hash === (number === last.number ? header.hash : header.previousHash)
+      )
+        return { feed, header, item };
+      wait.denying.add(turn.source);
+      throw new ResponseError(
+        `block ${number} does not follow the blocks that were received before`,
+      );
+    } catch (error) {
+      wait.feeds.delete(feed);
+      feed.close();
+      throw error;
+    }
+  }
+
+  /** An orderer that was restored to a shorter chain would wait in silence for the next block. */
+  async #checkLastBlock(turn: OrdererTurn, { denying }: Wait): Promise<void> {
+    if (this.#last === undefined) return;
+    const { number, hash } = this.#last;
+    const isThere = await this.#reader.get(turn, `blocks/${number}/header`).then(
+      (response) => parseClaim<HeaderJson>(response).hash === hash,
+      // The link of the next block shows whether a pruned one was the same.
+      (error) =>
+        hasProblem(error, 'pruned') ||
+        (hasProblem(error, 'no-such-block') ? false : Promise.reject(error)),
+    );
+    if (isThere) return void denying.delete(turn.source);
+    denying.add(turn.source);
+    throw new ResponseError(`the orderer lacks block ${number} that was received before`, true);
+  }
+
+  /** Resolves when this orderer has the next block, and the open streams have had their time to bring it. */
+  async #awaitOffer(turn: OrdererTurn, wait: Wait): Promise<void> {
+    const { scheduler } = this.#reader;
+    const next = this.#next;
+    if (typeof next !== 'number') return;
+    // It is not aborted with the turn, which would close its connection. The same block ends it a moment later.
+    const limits = {
+      signal: this.#signal,
+      waitMs: 1000 * longPollSeconds,
+      bytesMax: smallBytesMax,
+    };
+    const height = await this.#reader
+      .get(turn, `chain?minHeight=${next + 1}&timeout=${longPollSeconds}`, limits)
+      .then(
+        (response) => Number(parseClaim<ChainJson>(response).height),
+        (error) =>
+          hasProblem(error, 'no-such-block') || hasProblem(error, 'catching-up')
+            ? 0
+            : Promise.reject(error),
+      );
+    if (!(height > next)) {
+      this.#onIdle(turn, wait);
+      throw new UnsettledError('the orderer has no new block');
+    }
+    wait.offeredAtMs ??= systemRuntime.now();
+    // A second copy of a large block would only slow down the first one.
+    const isArriving = (): boolean =>
+      systemRuntime.now() < wait.offeredAtMs! + this.#stallMs &&
+      [...wait.feeds].some((feed) => systemRuntime.now() < feed.partAtMs + scheduler.silenceMs);
+    while (wait.feeds.size > 0) {
+      await scheduler.pause(scheduler.shortSilenceMs, turn.signal);
+      if (!isArriving()) return;
+    }
+  }
+
+  /** The stream may wait for ever as long as a correct orderer says that there is nothing to send. */
+  #onIdle(turn: OrdererTurn, { idle }: Wait): void {
+    this.#reader.hasResponded = true;
+    if (idle.add(turn.source).size < this.#reader.neededCount) return;
+    idle.clear();
+    turn.onProgress();
+  }
+
+  /**
+   * Notices an orderer that sends each block just before another one would. Whenever the waits add up to twice the time of
+   * silence, the others are asked for their heights. The stream is closed if it has not reached them by the next time.
+   */
+  #watchPace(feed: EventFeed, height: number, waitMs: number): void {
+    const reader = this.#reader;
+    this.#pace.waitedMs += waitMs;
+    if (this.#pace.waitedMs < 2 * reader.scheduler.silenceMs) return;
+    const isBehind = height < this.#pace.offeredHeight;
+    const pace = { waitedMs: 0, offeredHeight: 0 };
+    this.#pace = pace;
+    if (isBehind) {
+      feed.close();
+      this.#feed = undefined;
+      reader.scheduler.demote(feed.orderer);
+      return;
+    }
+    const sources = reader.orderers.filter((other) => other !== feed.orderer);
+    const attempt = async (turn: OrdererTurn) =>
+      Number(parseClaim<ChainJson>(await reader.get(turn, 'chain')).height);
+    const isComplete = ({ length }: readonly number[]) => length === sources.length;
+    reader.ask(attempt, { sources, isComplete, retryMs: () => 0, signal: this.#signal }).then(
+      (heights) => (pace.offeredHeight = witnessedNumber(heights, reader.liarsMax)),
+      () => {}, // Without the others, this stream is the best there is.
+    );
+  }
 }

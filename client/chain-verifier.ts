@@ -215,7 +215,7 @@ function compare({ number }: HeaderJson, part: unknown, verified: object): void 
   }
 }
 
-function rebuildBlock(json: BlockJson): Uint8Array {
+export function rebuildBlock(json: BlockJson): Uint8Array {
   const data = listOf(json?.transactions, 'transactions').map((transaction) =>
     decode(fromBase64, Object(transaction).envelope, 'envelope'),
   );

@@ -13,7 +13,6 @@ import type {
   ItemJson,
   ListedTransactionJson,
   TransactionJson,
-  TransactionStage,
 } from '../api/formats/json-types.ts';
 import { encodeAnchor } from '../ledger/verify/anchor.ts';
 import type { Evidence } from '../ledger/verify/evidence.ts';
@@ -22,20 +21,20 @@ import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
 import { formatProof, parseProof } from '../proofs/proof.ts';
 import { isInChain } from './abandoned-blocks.ts';
 import { type BlockName, encodeBlockName, toDataBytes } from './arguments.ts';
-import { askAll } from './ask-all.ts';
 import type { StreamOptions } from './block-stream.ts';
+import { findLatest, findOldest, readLatestHeader } from './chain-ends.ts';
 import type { VerifiedTransaction } from './chain-verifier.ts';
-import { submitToOne } from './data-submission.ts';
-import { type Submission, submitEnvelope, submitEnvelopes } from './envelope-submission.ts';
-import { mergeEvidence, readEvidence } from './evidence-lists.ts';
-import { type Attempt, hedgedRequest, slowResponseMsMax } from './hedged-request.ts';
+import type { ProvedBlock } from './current-chain.ts';
+import { type DataOptions, DataSubmitter } from './data-submission.ts';
+import { type SubmitOptions, submitEnvelope, submitEnvelopes } from './envelope-submission.ts';
+import { readEvidence } from './evidence-lists.ts';
 import { checkHistory, findPolicy, type HistoryVerdict } from './history-check.ts';
 import { LogReader } from './log-reader.ts';
 import type { ClientOptions } from './options.ts';
 import { type ProvenSubmission, submitAndProve } from './proven-submission.ts';
 import { type KeyQuery, type ProvenTransaction, Prover } from './prover.ts';
-import { asBytes, Requester } from './reader.ts';
-import { parseJson, type ResponseContent, ResponseError } from './request.ts';
+import { asBytes, Reader } from './reader.ts';
+import { parseJson } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 import {
   streamBlocks,
@@ -43,22 +42,16 @@ import {
   streamTransactions,
   type TransactionStreamOptions,
 } from './streams.ts';
-import { checkReceipt, PlaceCheck } from './transaction-json.ts';
-import type { TransactionQuery } from './transaction-lists.ts';
-import { VerifiedRequests } from './verified-reads.ts';
+import { describeBlock } from './transaction-json.ts';
+import { listUnverified, listVerified, type TransactionQuery } from './transaction-lists.ts';
+import {
+  readBlock,
+  readEnvelope,
+  readHeader,
+  readReceipt,
+  readTransaction,
+} from './verified-reads.ts';
 import { makeWitnessRequest } from './witness-request.ts';
-
-export type SubmitOptions = {
-  readonly wait?: TransactionStage;
-  /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
-  readonly timeoutSeconds?: number;
-  readonly signal?: AbortSignal;
-};
-
-export type DataOptions = SubmitOptions & {
-  /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
-  readonly idempotencyKey?: string;
-};
 
 /**
  * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
@@ -66,41 +59,38 @@ export type DataOptions = SubmitOptions & {
  * `outcome: 'unknown'`.
  */
 export class Client {
-  readonly #requester: Requester;
+  readonly #reader: Reader;
   readonly #log: LogReader;
+  readonly #submitter: DataSubmitter;
   #createdProver: Prover | undefined;
 
   constructor(options: ClientOptions) {
-    this.#requester = new Requester(options);
-    this.#log = new LogReader(this.#requester);
-  }
-
-  /** Undefined without `trust`. */
-  get #verified(): VerifiedRequests | undefined {
-    const { chain } = this.#requester;
-    return chain && new VerifiedRequests(chain, this.#requester);
+    this.#reader = new Reader(options);
+    this.#log = new LogReader(this.#reader);
+    this.#submitter = new DataSubmitter(this.#reader);
   }
 
   /** Throws without `trust`. */
   get #prover(): Prover {
-    this.#createdProver ??= new Prover(this.#requester, this);
+    this.#createdProver ??= new Prover(this.#reader, this);
     return this.#createdProver;
   }
 
   /** Submits one signed envelope (common.Envelope). With `trust`, the place of a certified one is confirmed. */
   submit(envelope: Uint8Array, options: SubmitOptions = {}): Promise<TransactionJson> {
-    return submitEnvelope(this.#submission(options), envelope);
+    return submitEnvelope(this.#reader, envelope, options);
   }
 
   /**
    * Submits signed envelopes in one request. The results are in the same order. Envelopes that an
-   * orderer refuses go to the next one, as with `submit`.
+   * orderer refuses go to the next one, as with `submit`. With `trust`, an envelope is also a `duplicate` if its creator
+   * has signed the same data with the same nonce before.
    */
   submitList(
     envelopes: readonly Uint8Array[],
     options: SubmitOptions = {},
   ): Promise<readonly ItemJson[]> {
-    return submitEnvelopes(this.#submission(options), envelopes);
+    return submitEnvelopes(this.#reader, envelopes, options);
   }
 
   /**
@@ -113,12 +103,7 @@ export class Client {
     content: Uint8Array | string,
     options: DataOptions = {},
   ): Promise<TransactionJson> {
-    const data = toDataBytes(content);
-    const { timeoutSeconds = 30, signal, idempotencyKey } = options;
-    const path = `transactions?sign=orderer&${submitQuery(options)}`;
-    const { ranking, fetch, retryMs } = this.#requester;
-    const submission = { path, data, idempotencyKey, waitMs: 1000 * timeoutSeconds };
-    return submitToOne(ranking, { fetch, signal }, submission, retryMs);
+    return (await this.#submitter.submit(toDataBytes(content), options))[0];
   }
 
   /**
@@ -129,7 +114,10 @@ export class Client {
   async submitAndProve(
     submission: ProvenSubmission,
   ): Promise<ProvenTransaction & { readonly duplicate: boolean }> {
-    return submitAndProve(this, this.#prover, submission);
+    return submitAndProve(
+      { reader: this.#reader, prover: this.#prover, submitter: this.#submitter },
+      submission,
+    );
   }
 
   /**
@@ -150,32 +138,33 @@ export class Client {
    * round is a string with the submitted digits.
    */
   async transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson> {
-    const path = `transactions/${id}${decode === undefined ? '' : `?decode=${decode}`}`;
-    return this.#verified?.transaction(path, id, decode) ?? this.#getJson(path, decode);
+    if (this.#reader.chain) return readTransaction(this.#reader, id, decode);
+    return this.#getJson(
+      `transactions/${id}${decode === undefined ? '' : `?decode=${decode}`}`,
+      decode,
+    );
   }
 
   /**
-   * Yields the certified transactions that match, by default from the oldest to the newest. With `trust`, enough
-   * orderers must list the same ones. Otherwise a faulty one can forge some, and leave some out.
+   * Yields the certified transactions that match, by default from the oldest to the newest. With `trust`, they are
+   * taken from verified blocks. Otherwise a faulty one can forge some, and leave some out.
    */
   async *transactions(
     query: TransactionQuery = {},
   ): AsyncGenerator<ListedTransactionJson, void, void> {
-    yield* this.#verified?.transactions(query) ?? this.#requester.list(query);
+    yield* (this.#reader.chain ? listVerified : listUnverified)(this.#reader, query);
   }
 
   async envelope(id: string): Promise<Uint8Array> {
-    return this.#verified?.envelope(id) ?? this.#getBytes(`transactions/${id}`);
+    return this.#reader.chain
+      ? readEnvelope(this.#reader, id)
+      : this.#getBytes(`transactions/${id}`);
   }
 
   /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
-  receipt(id: string): Promise<Receipt> {
-    return this.#requester.request(`transactions/${id}/receipt`, {}, async ({ body }) => {
-      const receipt = parseJson<Receipt>(body);
-      const { chain } = this.#requester;
-      if (chain !== undefined) await checkReceipt(chain, id, receipt);
-      return receipt;
-    });
+  async receipt(id: string): Promise<Receipt> {
+    if (!this.#reader.chain) return this.#getJson(`transactions/${id}/receipt`);
+    return this.#reader.askOne((turn) => readReceipt(this.#reader, turn, id));
   }
 
   /**
@@ -237,14 +226,11 @@ export class Client {
   }
 
   /**
-   * Proof of orderers that signed contradictory messages, from all orderers that respond. A faulty
-   * one can add false items: check each with `verbatim verify evidence`.
+   * Proof of orderers that signed contradictory messages, from all orderers that respond. With `trust`, each
+   * item is verified. Otherwise a faulty orderer can add false ones: check each with `verbatim verify evidence`.
    */
-  async evidence(): Promise<Evidence[]> {
-    const { ranking, retryMs } = this.#requester;
-    const attempt = this.#requester.attempt('evidence', {}, readEvidence);
-    const lists = await askAll(ranking, attempt, { retryMs, othersMs: slowResponseMsMax });
-    return mergeEvidence(lists.values());
+  evidence(): Promise<Evidence[]> {
+    return readEvidence(this.#reader);
   }
 
   /** With `none` and without `trust`, the orderer does not read the block. */
@@ -252,32 +238,33 @@ export class Client {
     name: BlockName,
     transactions: StreamOptions['transactions'] = 'ids',
   ): Promise<BlockJson> {
-    return (
-      this.#verified?.block(name, transactions) ??
-      this.#getJson(`blocks/${encodeBlockName(name)}?transactions=${transactions}`)
-    );
+    if (this.#reader.chain) return describeBlock(await this.#readBlock(name), transactions);
+    return this.#getJson(`blocks/${encodeBlockName(name)}?transactions=${transactions}`);
   }
 
   /** Header and certificate of a block. */
   async header(name: BlockName): Promise<HeaderJson> {
-    return this.#verified?.header(name) ?? this.#getJson(`blocks/${encodeBlockName(name)}/header`);
+    const reader = this.#reader;
+    if (!reader.chain) return this.#getJson(`blocks/${encodeBlockName(name)}/header`);
+    if (name === 'latest') return readLatestHeader(reader);
+    const fixed = name === 'oldest' ? await findOldest(reader) : name;
+    return reader.askOne((turn) => readHeader(reader, turn, fixed));
   }
 
   /** The block as stored: common.Block. `ChainVerifier` verifies it. */
   async blockBytes(name: BlockName): Promise<Uint8Array> {
-    return this.#verified?.blockBytes(name) ?? this.#getBytes(`blocks/${encodeBlockName(name)}`);
+    if (this.#reader.chain) return (await this.#readBlock(name)).bytes;
+    return this.#getBytes(`blocks/${encodeBlockName(name)}`);
   }
 
   /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
-  storedBlocks(from: number): Promise<Uint8Array[]> {
-    const { ranking, fetch, retryMs } = this.#requester;
-    const attempt: Attempt<Uint8Array[]> = async (orderer, signal) => {
-      const blocks = await fetchStoredBlocks(orderer, from, { fetch, countMax: 1000, signal });
-      for (const [row, bytes] of blocks.entries())
-        await this.#requester.chain?.verify(from + row, (verifier) => verifier.verifyBlock(bytes));
-      return blocks;
-    };
-    return hedgedRequest(ranking, attempt, retryMs);
+  async storedBlocks(from: number): Promise<Uint8Array[]> {
+    const { chain, fetch } = this.#reader;
+    return this.#reader.askOne(async (turn) =>
+      chain
+        ? (await chain.readBlocks(turn, from, 1000)).map(({ bytes }) => bytes)
+        : fetchStoredBlocks(turn.source, from, { fetch, countMax: 1000, signal: turn.signal }),
+    );
   }
 
   /**
@@ -286,14 +273,14 @@ export class Client {
    * verifies each block, and for that reads the envelopes, whatever `transactions` says.
    */
   blocks(options: StreamOptions = {}): AsyncGenerator<BlockJson, void, void> {
-    return streamBlocks(this.#requester, options);
+    return streamBlocks(this.#reader, options);
   }
 
   /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
   headers(
     options: Omit<StreamOptions, 'transactions'> = {},
   ): AsyncGenerator<HeaderEventJson, void, void> {
-    return streamHeaders(this.#requester, options);
+    return streamHeaders(this.#reader, options);
   }
 
   /**
@@ -304,49 +291,35 @@ export class Client {
   transactionStream(
     options: TransactionStreamOptions = {},
   ): AsyncGenerator<VerifiedTransaction, void, void> {
-    return streamTransactions(this.#requester, options);
+    return streamTransactions(this.#reader, options);
   }
 
-  /** What one orderer says about its chain. `header('latest')` is verified. */
+  /** What one orderer says about its chain. It is not verified, even with `trust`; `header('latest')` is. */
   chain(): Promise<ChainJson> {
     return this.#getJson('chain');
   }
 
-  /** What one orderer says about itself and the others. */
+  /** What one orderer says about itself and the others. It is not verified, even with `trust`. */
   cluster(): Promise<ClusterJson> {
     return this.#getJson('cluster');
   }
 
-  /** An orderer that shuts down responds 202 before the timeout. Then the next one is tried. */
-  #submission(options: SubmitOptions): Submission {
-    const { wait, timeoutSeconds = 30, signal } = options;
-    // 50 ms of tolerance: the orderer's timer may fire slightly early.
-    const deadline = performance.now() + 1000 * timeoutSeconds - 50;
-    const read = ({ status, body }: ResponseContent): unknown => {
-      if (status === 202 && wait !== 'admitted' && performance.now() < deadline) {
-        throw new ResponseError('the orderer responded before the timeout', true);
-      }
-      return parseJson(body);
-    };
-    const path = `transactions?${submitQuery(options)}`;
-    const post: Submission['post'] = (type, body) =>
-      this.#requester.attempt(path, { type, body }, read, 1000 * timeoutSeconds);
-    const chain = (wait ?? 'certified') === 'certified' ? this.#requester.chain : undefined;
-    const { ranking } = this.#requester;
-    const places = chain && new PlaceCheck(chain, ranking.witnessCount);
-    const hasTimedOut = (): boolean => performance.now() >= deadline;
-    return { ranking, post, places, hasTimedOut, retryMs: () => this.#requester.retryMs, signal };
+  async #readBlock(name: BlockName): Promise<ProvedBlock> {
+    const reader = this.#reader;
+    const isEnd = name === 'latest' || name === 'oldest';
+    const fixed = isEnd ? await (name === 'latest' ? findLatest : findOldest)(reader) : name;
+    return reader.askOne((turn) => readBlock(reader, turn, fixed));
   }
 
+  /** Believes the first orderer that responds. */
   #getJson<T>(path: string, decode?: string): Promise<T> {
-    return this.#requester.request(path, {}, ({ body }) => parseJson<T>(body, decode));
+    return this.#reader.askOne(async (turn) =>
+      parseJson<T>((await this.#reader.get(turn, path)).body, decode),
+    );
   }
 
+  /** Believes the first orderer that responds. */
   #getBytes(path: string): Promise<Uint8Array> {
-    return this.#requester.request(path, asBytes, ({ body }) => body);
+    return this.#reader.askOne(async (turn) => (await this.#reader.get(turn, path, asBytes)).body);
   }
-}
-
-function submitQuery({ wait = 'certified', timeoutSeconds = 30 }: SubmitOptions): string {
-  return `wait=${wait}&timeout=${timeoutSeconds}`;
 }

@@ -4,17 +4,19 @@ import { defaultMspId, normalisePem, writerNonceOf } from '../api/formats/idempo
 import type { CreatorJson } from '../api/formats/json-types.ts';
 import { toHex } from '../base/text.ts';
 import { describeCreator } from '../ledger/creator.ts';
-import type { Signer } from '../ledger/crypto-interface.ts';
+import type { Crypto, Signer } from '../ledger/crypto-interface.ts';
 import {
   computeEnvelopeId,
   creatorOf,
   encodeEnvelope,
   encodePayload,
   headerTypes,
+  parseEnvelope,
+  parseSerializedIdentity,
   serializedIdentity,
 } from '../ledger/envelope.ts';
 import { portableSha256 } from '../ledger/portable-hashes.ts';
-import { getBytes } from '../ledger/protobuf.ts';
+import { empty, getBytes } from '../ledger/protobuf.ts';
 import { proto } from '../ledger/protobuf-fields.ts';
 import { requireBytes, requireKey, toDataBytes } from './arguments.ts';
 import { type AsyncSigner, signStrictly } from './async-signer.ts';
@@ -103,4 +105,12 @@ export function decodeEnvelope(envelope: Uint8Array): DecodedEnvelope {
   const id = toHex(computeEnvelopeId(portableSha256, envelope));
   // Copies, because creators are cached, and the data would share the memory of the envelope.
   return { id, type: content.type, creator: { ...content.creator }, data: new Uint8Array(data) };
+}
+
+/** Under `writers=anyone`, the orderers verify no signature, so any client can name any creator. */
+export function isSignedByCreator(crypto: Crypto, envelope: Uint8Array): boolean {
+  const { payload = empty, signature = empty } = parseEnvelope(envelope) ?? {};
+  const pem = parseSerializedIdentity(creatorOf(payload) ?? empty)?.idBytes ?? empty;
+  // Keys on other curves exist only under Fabric's rules, where the orderers verify every signature.
+  return crypto.publicKey(pem)?.verify(payload, signature) ?? true;
 }

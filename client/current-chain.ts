@@ -2,18 +2,23 @@
  * Verifies single blocks for a client with `trust`, under the configs that the light client has found. So a block
  * does not pass if a restart has abandoned it, or if it follows a restart that only a liar has.
  */
+import { describeHeader } from '../api/formats/header-json.ts';
+import type { HeaderJson } from '../api/formats/json-types.ts';
 import { toHex } from '../base/text.ts';
 import { parseBlock } from '../ledger/block.ts';
+import { parseCertificate } from '../ledger/certificate.ts';
 import type { ChannelConfig } from '../ledger/config/config.ts';
-import { empty } from '../ledger/protobuf.ts';
+import type { SignedHeader } from '../ledger/verify/block-rejection.ts';
 import { commonReason, type Reason } from '../ledger/verify/rejection.ts';
 import {
   type ChainVerdict,
   ChainVerifier,
+  rebuildHeader,
   type Trust,
   type VerifiedHeader,
+  type VerifiedTransaction,
 } from './chain-verifier.ts';
-import { type HttpSource, httpSource, systemRuntime } from './http-source.ts';
+import { type HttpSource, httpSource } from './http-source.ts';
 import {
   configsUpTo,
   findEpoch,
@@ -22,18 +27,18 @@ import {
   type VerifiedConfig,
 } from './light/configs.ts';
 import { LightClient } from './light/light-client.ts';
+import type { Turn } from './light/scheduler.ts';
 import { isPruned, VerificationError } from './light/source.ts';
 import type { Survey } from './light/survey.ts';
 import type { ClientOptions } from './options.ts';
 import {
+  type Claimed,
   type Fetch,
-  isRejection,
   isTemporary,
   ResponseError,
   rejectedResponse,
-  totalFailure,
 } from './request.ts';
-import { pause, retryPauseMs } from './retry-pause.ts';
+import { systemRuntime } from './system-runtime.ts';
 
 /** A survey is used for this long. A restore and a restart take longer. */
 const surveyAgeMsMax = 1_000;
@@ -51,17 +56,25 @@ type Known = {
   readonly atMs: number;
 };
 
-export type StoredBlock = VerifiedHeader & {
+/** A block of the current chain. Only this file makes one. */
+export type ProvedBlock = {
+  readonly header: HeaderJson;
+  readonly bytes: Uint8Array;
   readonly envelopes: readonly Uint8Array[];
+  readonly transactions: readonly VerifiedTransaction[];
 };
+
+type SourceTurn = Pick<Turn<string>, 'source' | 'signal'>;
 
 export class CurrentChain {
   readonly trust: Trust;
   readonly light: LightClient<HttpSource>;
   readonly #sources: readonly HttpSource[];
   /** The blocks that are being read, by orderer and number. Many submissions are answered with one block. */
-  readonly #reading = new Map<string, Promise<StoredBlock>>();
+  readonly #reading = new Map<string, Promise<ProvedBlock[]>>();
   #known: Known | undefined;
+  /** The most blocks that this client has seen since the newest restart, which has this history. */
+  #seen: { readonly height: number; readonly restart?: string | undefined } = { height: 0 };
   /** Calls that run at the same time share one survey. */
   #surveying: Promise<Known> | undefined;
 
@@ -80,17 +93,40 @@ export class CurrentChain {
     this.light = new LightClient({ crypto, root, sources, runtime: systemRuntime, onRestart });
   }
 
-  sourceAt(orderer: string): HttpSource {
-    return this.#sources.find(({ url }) => url === orderer)!;
+  /** No answer counts that has fewer blocks. */
+  get seenHeight(): number {
+    return this.#seen.restart === this.#lastRestart ? this.#seen.height : 0;
   }
 
-  /** Throws like `verify`. */
-  readBlock(orderer: string, number: number, signal: AbortSignal): Promise<StoredBlock> {
-    const key = `${number} ${orderer}`;
-    const read = async (): Promise<StoredBlock> => {
-      const [bytes = empty] = await this.sourceAt(orderer).blocks(number, 1, signal);
-      const { hash, time } = await this.verify(number, (verifier) => verifier.verifyBlock(bytes));
-      return { number, hash, time, envelopes: parseBlock(bytes)!.data };
+  get #lastRestart(): string | undefined {
+    return this.#known?.configs.findLast(({ isRestart }) => isRestart)?.history;
+  }
+
+  /** Call it for each block that is proved to be in the chain. */
+  onBlock(number: number): void {
+    this.#seen = { height: Math.max(this.seenHeight, number + 1), restart: this.#lastRestart };
+  }
+
+  async readBlock(turn: SourceTurn, number: number): Promise<ProvedBlock> {
+    return (await this.readBlocks(turn, number, 1))[0]!;
+  }
+
+  /** At least one block from this number on. Throws like `verifyBlock`, or the error of the request. */
+  readBlocks({ source, signal }: SourceTurn, from: number, countMax: number) {
+    const key = `${from} ${countMax} ${source}`;
+    const read = async (): Promise<ProvedBlock[]> => {
+      const sent = await this.#sources
+        .find(({ url }) => url === source)!
+        .blocks(from, countMax, signal);
+      const blocks: ProvedBlock[] = [];
+      for (const [row, bytes] of sent.entries()) {
+        // The hash of the last block covers the others, so only that one may need witnesses.
+        const block = await this.#verifyBlock(from + row, bytes, undefined, row + 1 < sent.length);
+        if (row > 0 && block.header.previousHash !== blocks.at(-1)!.header.hash)
+          throw rejectedResponse('unproven', `block ${from + row} has a wrong previous hash`);
+        blocks.push(block);
+      }
+      return blocks;
     };
     // The call that has begun a shared read may be aborted.
     const shared = this.#reading.get(key)?.catch(read);
@@ -100,17 +136,47 @@ export class CurrentChain {
     return own;
   }
 
-  /** All configs up to the one in force. Throws an AggregateError unless enough orderers show it in time. */
-  async readConfigs(retryMs: number): Promise<VerifiedConfig[]> {
-    for (let count = 1, endMs = performance.now() + retryMs; ; await pause(retryPauseMs(count++))) {
-      try {
-        return configsUpTo((await this.light.current().catch(throwAsResponse)).config);
-      } catch (error) {
-        if (isRejection(error)) throw error;
-        if (!isTemporary(error) || performance.now() >= endMs)
-          throw totalFailure('the config in force is not known', [error]);
-      }
-    }
+  /** Throws a ResponseError unless the current chain has this block under this number. */
+  verifyBlock(number: number, bytes: Uint8Array, ageMsMax?: number): Promise<ProvedBlock> {
+    return this.#verifyBlock(number, bytes, ageMsMax, false);
+  }
+
+  #verifyBlock(
+    number: number,
+    bytes: Uint8Array,
+    ageMsMax: number | undefined,
+    isCovered: boolean,
+  ) {
+    return this.withConfigs(async (known): Promise<ProvedBlock> => {
+      const verdict = await this.#verifyIn(
+        known,
+        number,
+        (each) => each.verifyBlock(bytes),
+        isCovered,
+      );
+      const block = parseBlock(bytes)!;
+      const header = describe(block, verdict.hash, known);
+      return { header, bytes, envelopes: block.data, transactions: verdict.transactions };
+    }, ageMsMax);
+  }
+
+  /** Like `verifyBlock`, for the header of a block that has no config. */
+  verifyHeader(number: number, claim: Claimed<HeaderJson>, ageMsMax?: number): Promise<HeaderJson> {
+    const json = { ...claim, configBlock: undefined } as HeaderJson;
+    return this.withConfigs(async (known) => {
+      const { hash } = await this.#verifyIn(
+        known,
+        number,
+        (each) => each.verifyHeader(json),
+        false,
+      );
+      return describe(rebuildHeader(json), hash, known);
+    }, ageMsMax);
+  }
+
+  /** All configs up to the one in force. Throws unless enough orderers show it. */
+  async readConfigs(signal: AbortSignal): Promise<VerifiedConfig[]> {
+    return configsUpTo((await this.light.current(signal).catch(throwAsResponse)).config);
   }
 
   /** False if the chain has had no restart, so that all valid signatures are for its blocks. */
@@ -118,20 +184,8 @@ export class CurrentChain {
     return this.withConfigs(async ({ configs }) => configs.some(({ isRestart }) => isRestart));
   }
 
-  /** False if no config has allowed pruning. */
-  mayBePruned(): Promise<boolean> {
-    return this.withConfigs(async ({ configs }) =>
-      configs.some(({ settings }) => settings.pruning === 'allowed'),
-    );
-  }
-
-  /** Throws a ResponseError unless `check` verifies the block that has this number in the current chain. */
-  verify<Verified extends VerifiedHeader>(
-    number: number,
-    check: Check<Verified>,
-    ageMsMax?: number,
-  ): Promise<Verified> {
-    return this.withConfigs((known) => this.#verifyIn(known, number, check), ageMsMax);
+  isHybrid(): Promise<boolean> {
+    return this.withConfigs(async ({ configs }) => configs.at(-1)!.faultModel.name === 'hybrid');
   }
 
   /** Calls `use` with a recent survey. If it fails, the chain may have got another config, so it gets a new one. */
@@ -139,7 +193,7 @@ export class CurrentChain {
     const recent = this.#recent(ageMsMax);
     const result = recent && (await use(recent).catch(() => undefined));
     if (result !== undefined) return result;
-    for (let round = 0; ; await pause(newConfigPausesMs[round++]!)) {
+    for (let round = 0; ; await this.light.scheduler.pause(newConfigPausesMs[round++]!)) {
       try {
         return await use(await this.#survey());
       } catch (error) {
@@ -153,6 +207,7 @@ export class CurrentChain {
     { survey, configs }: Known,
     number: number,
     check: Check<Verified>,
+    isCovered: boolean,
   ): Promise<Verified> {
     const { config, next, needsWitnesses, needsProof } = findEpoch(configs, number);
     const fail = (why: string, isTemporary = false, reason: Reason = 'unproven') =>
@@ -176,6 +231,7 @@ export class CurrentChain {
     // A config block that the survey lacks can only be a new one, at the end of the chain.
     if (!isNextConfig && verifier.lastConfigBlock !== config.block)
       throw reject(abandoned, next === undefined);
+    if (isCovered) return verdict;
     // The hash of one orderer is all there is if the others are down, or have pruned the block.
     if (needsProof || (needsWitnesses && survey.doubt === undefined && this.#sources.length > 1)) {
       const hash = await this.light.hashAt(survey, number).catch((error) => {
@@ -185,13 +241,14 @@ export class CurrentChain {
       });
       if (hash !== verdict.hash) throw reject(abandoned);
     }
+    this.onBlock(number);
     return verdict;
   }
 
   #recent(ageMsMax: number): Known | undefined {
     const known = this.#known;
     if (known === undefined) return undefined;
-    const ageMs = performance.now() - known.atMs;
+    const ageMs = systemRuntime.now() - known.atMs;
     if (ageMs < ageMsMax) return known;
     if (known.survey.doubt === undefined || ageMs >= doubtfulAgeMsMax) return undefined;
     this.#survey().catch(() => (this.#known = undefined));
@@ -204,12 +261,25 @@ export class CurrentChain {
       .then((survey) => {
         if (survey.undisputed === undefined)
           throw rejectedResponse('unproven', survey.doubt!, true);
-        this.#known = { survey, configs: configsUpTo(survey.undisputed), atMs: performance.now() };
+        this.#known = {
+          survey,
+          configs: configsUpTo(survey.undisputed),
+          atMs: systemRuntime.now(),
+        };
         return this.#known;
       }, throwAsResponse)
       .finally(() => (this.#surveying = undefined));
     return this.#surveying;
   }
+}
+
+function describe(
+  { header, metadata }: SignedHeader,
+  hash: string,
+  { configs }: Known,
+): HeaderJson {
+  const { writers } = findEpoch(configs, header.number).config.settings;
+  return describeHeader(header, hash, parseCertificate(metadata)!, writers);
 }
 
 /** Turns an error of the light client into one by which a request decides whether to try again. */

@@ -1,106 +1,195 @@
-/** Submits data that an orderer signs. Two orderers would make two transactions of it. */
+/**
+ * Submits data that an orderer signs. Two orderers would make two transactions of it. So the data goes to the next orderer
+ * only if the last one has certainly not accepted it, or has named a place that the chain disproves.
+ */
 import { headerKeyPattern, headerKeyRule } from '../api/formats/idempotency-keys.ts';
 import type { TransactionJson } from '../api/formats/json-types.ts';
-import type { OrdererRanking } from './orderer-ranking.ts';
+import { attempt } from '../base/attempt.ts';
+import { anySignal } from '../base/signals.ts';
+import { equalBytes } from '../ledger/protobuf.ts';
+import type { SubmitOptions } from './envelope-submission.ts';
+import { doubledMs, type OrdererTurn, type Reader } from './reader.ts';
 import {
-  type FetchOptions,
-  fetchSmallJson,
-  groupProblems,
+  type Claimed,
+  hasProblem,
   isRejection,
   isTemporary,
   mayBeAccepted,
   ProblemError,
+  parseClaim,
   ResponseError,
-  totalFailure,
+  rejectedResponse,
+  smallBytesMax,
+  timeoutError,
+  UnsettledError,
   withUnknownOutcome,
 } from './request.ts';
-import { pause, retryPauseMs } from './retry-pause.ts';
-import { doubledTimeoutMs } from './stall-timer.ts';
+import { systemRuntime } from './system-runtime.ts';
+import { blockNumberOf, describePlace, requireIndex } from './transaction-json.ts';
 
-export type DataSubmission = {
-  readonly path: string;
-  readonly data: Uint8Array;
-  readonly idempotencyKey: string | undefined;
-  /** Time that the orderer may wait before it responds. */
-  readonly waitMs: number;
+export type DataOptions = SubmitOptions & {
+  /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
+  readonly idempotencyKey?: string;
 };
 
-/**
- * Sends the data to an orderer that responds, and to the next one only if it was certainly not
- * accepted. With a key, it is repeated at an orderer that may have accepted it.
- */
-export async function submitToOne(
-  ranking: OrdererRanking,
-  request: Pick<FetchOptions, 'fetch' | 'signal'>,
-  { path, data, idempotencyKey, waitMs }: DataSubmission,
-  retryMs: number,
-): Promise<TransactionJson> {
-  const { signal } = request;
-  if (idempotencyKey !== undefined && !headerKeyPattern.test(idempotencyKey))
-    throw new TypeError(`an idempotency key has ${headerKeyRule}`);
-  const silenceMs = ranking.defaultSilenceMs;
-  const headers =
-    idempotencyKey === undefined ? {} : { 'idempotency-key': JSON.stringify(idempotencyKey) };
-  const content = { ...request, type: 'application/octet-stream', body: data, headers };
-  const retryUntil = performance.now() + retryMs;
-  /** The orderer that may have accepted the data. */
-  let unconfirmed: { readonly orderer: string; readonly error: unknown } | undefined;
-  for (let round = 1; ; round++) {
-    const errors: unknown[] = [];
-    for (const orderer of unconfirmed
-      ? [unconfirmed.orderer]
-      : ranking.listForKey(idempotencyKey)) {
-      let isSent = false;
+/** The end of a submission: the answer of this orderer, or an error that no further attempt can mend. */
+type Outcome = { readonly orderer: string } & (
+  | { readonly result: TransactionJson }
+  | { readonly error: unknown }
+);
+
+const keyCountMax = 10_000;
+const avoidanceMs = 600_000;
+
+export class DataSubmitter {
+  readonly #reader: Reader;
+  /** By idempotency key, the orderer that may be the only one to know it. Another one would order the data again. */
+  readonly #keyHolders = new Map<string, string>();
+  /** The orderers that have last left the outcome of a submission open. */
+  #avoided: readonly { readonly orderer: string; readonly untilMs: number }[] = [];
+
+  constructor(reader: Reader) {
+    this.#reader = reader;
+  }
+
+  /** A liar can spoil each submission that it gets. So later ones go to the others, of which enough always remain. */
+  avoid(orderer: string): void {
+    const { scheduler, liarsMax, orderers } = this.#reader;
+    // A correct orderer that is cut off spoils submissions, too.
+    const countMax = Math.min(2 * liarsMax, orderers.length - liarsMax - 1);
+    const others = this.#avoided.filter((each) => each.orderer !== orderer);
+    this.#avoided = [{ orderer, untilMs: systemRuntime.now() + avoidanceMs }, ...others].slice(
+      0,
+      countMax,
+    );
+    scheduler.demote(orderer);
+  }
+
+  /** Resolves to the result, and to the orderer that has taken the data. */
+  async submit(
+    data: Uint8Array,
+    options: DataOptions,
+  ): Promise<readonly [TransactionJson, string]> {
+    const reader = this.#reader;
+    const { wait = 'certified', timeoutSeconds = 30, idempotencyKey: key } = options;
+    if (key !== undefined && !headerKeyPattern.test(key))
+      throw new TypeError(`an idempotency key has ${headerKeyRule}`);
+    const { silenceMs } = reader.scheduler;
+    const stage = reader.chain && wait === 'decided' ? 'certified' : wait;
+    const path = `transactions?sign=orderer&wait=${stage}&timeout=${timeoutSeconds}`;
+    const headers = key === undefined ? {} : { 'idempotency-key': JSON.stringify(key) };
+    const content = {
+      type: 'application/octet-stream',
+      body: data,
+      headers,
+      bytesMax: smallBytesMax,
+    };
+    const waitMs = 1000 * timeoutSeconds;
+    /** The orderer that may have accepted the data, and the error that has left this open. */
+    let unconfirmed: { readonly orderer: string; readonly error: unknown } | undefined;
+
+    const send = async (turn: OrdererTurn): Promise<Outcome> => {
+      const { source: orderer, failureCount } = turn;
+      const before = unconfirmed;
       try {
-        await fetchSmallJson(`${orderer}/chain`, {
-          ...request,
-          timeoutMs: doubledTimeoutMs(silenceMs, round - 1),
-        });
-        isSent = true;
-        const result = await fetchSmallJson<TransactionJson>(`${orderer}/${path}`, {
-          ...content,
-          timeoutMs: waitMs + silenceMs,
-        });
-        ranking.onResponse(orderer);
-        if (idempotencyKey && result.status !== 'certified')
-          ranking.onKeyHeld(idempotencyKey, orderer);
-        return result;
+        const timeoutMs = doubledMs(silenceMs, failureCount);
+        parseClaim(await reader.get(turn, 'chain', { timeoutMs, bytesMax: smallBytesMax }));
+        unconfirmed ??= { orderer, error: timeoutError('the orderer has not responded in time') };
+        const response = await reader
+          .get(turn, path, { ...content, timeoutMs: waitMs + silenceMs })
+          .catch((error) => {
+            unconfirmed = mayBeAccepted(error) ? { orderer, error } : before;
+            throw error;
+          });
+        const result = await this.#confirm(turn, parseClaim(response), data);
+        if (result !== undefined) return { orderer, result };
+        unconfirmed = undefined;
+        throw rejectedResponse(
+          'unproven',
+          'the chain lacks the data at the place that the orderer names',
+        );
       } catch (error) {
-        const isUnconfirmed = isSent && (signal?.aborted || mayBeAccepted(error));
-        if (idempotencyKey && isUnconfirmed) ranking.onKeyHeld(idempotencyKey, orderer);
-        signal?.throwIfAborted();
-        errors.push(error);
-        if (isRejection(error)) {
-          // Another orderer may not know the key yet, and would order the data.
-          const isKeyUsed = idempotencyKey !== undefined && isSent && error.problem.status === 409;
-          if (isKeyUsed) throw error;
-          // The rejection of a repeat says nothing about the first attempt.
-          if (unconfirmed) throw unconfirmedError(unconfirmed.error);
-          continue;
-        }
-        ranking.onFailure(orderer);
-        if (isUnconfirmed) {
-          if (idempotencyKey === undefined) throw unconfirmedError(error);
-          unconfirmed = { orderer, error };
-          break;
-        }
+        // Another orderer may not know the key yet, and would order the data.
+        if (key !== undefined && isRejection(error) && error.problem.status === 409)
+          return { orderer, error };
+        if (unconfirmed === undefined || (key !== undefined && isTemporary(error))) throw error;
+        // The rejection of a repeat says nothing about the first attempt.
+        return {
+          orderer,
+          error: unconfirmedError(before && isRejection(error) ? before.error : error),
+        };
       }
-    }
-    const rejections = errors.filter(isRejection);
-    if (!unconfirmed && rejections.length > ranking.byzantineMax)
-      throw groupProblems(rejections)[0]![0];
-    if (!errors.some(isTemporary) || performance.now() >= retryUntil) {
-      throw unconfirmed
-        ? unconfirmedError(unconfirmed.error)
-        : totalFailure('no orderer accepted the data', errors);
-    }
-    await pause(retryPauseMs(round, errors.at(-1)), signal);
+    };
+    const attempt = (turn: OrdererTurn): Promise<Outcome> =>
+      (unconfirmed?.orderer ?? turn.source) === turn.source
+        ? send(turn)
+        : Promise.reject(new UnsettledError('another orderer may have accepted the data'));
+
+    const signal = options.signal && anySignal(options.signal, new AbortController().signal);
+    const first = key && this.#keyHolders.get(key);
+    const avoided = this.#avoided.filter(({ untilMs }) => systemRuntime.now() < untilMs);
+    const sources = reader.orderers.filter(
+      (each) => each === first || !avoided.some(({ orderer }) => orderer === each),
+    );
+    const outcome = await reader
+      .askOne(attempt, { sources, first, isExclusive: true, waitMs, signal })
+      .catch((error) => {
+        if (unconfirmed === undefined) {
+          // The avoided orderers may be the only ones that this client can reach.
+          this.#avoided = [];
+          throw error;
+        }
+        return {
+          ...unconfirmed,
+          error: signal?.aborted ? error : unconfirmedError(unconfirmed.error),
+        };
+      });
+    const { orderer } = outcome;
+    const isInBlock =
+      'result' in outcome
+        ? outcome.result.status === 'certified'
+        : Object(outcome.error).problem?.block !== undefined;
+    if (key !== undefined) this.#keyHolders.delete(key);
+    if (key !== undefined && !isInBlock) this.#keyHolders.set(key, orderer);
+    if (this.#keyHolders.size > keyCountMax)
+      this.#keyHolders.delete(this.#keyHolders.keys().next().value!);
+    const isSpoilt = 'error' in outcome || (!isInBlock && stage === 'certified');
+    if (isSpoilt && !signal?.aborted) this.avoid(orderer);
+    if ('error' in outcome) throw outcome.error;
+    return [outcome.result, orderer];
+  }
+
+  /** With `trust`, the result is built from the block that the orderer names. Undefined if the chain disproves that. */
+  async #confirm(
+    { source, signal }: OrdererTurn,
+    claim: Claimed<TransactionJson>,
+    data: Uint8Array,
+  ) {
+    const { chain } = this.#reader;
+    if (chain === undefined) return claim as TransactionJson;
+    const { id, status, duplicate, block: place } = claim;
+    if (typeof id !== 'string' || !/^[\da-f]{64}$/.test(id)) return undefined;
+    const flags = typeof duplicate === 'boolean' && { duplicate };
+    if (status !== 'certified') return { id, status: 'admitted', ...flags } as const;
+    const number = attempt(() => blockNumberOf(place));
+    if (number === undefined) return undefined;
+    const block = await this.#reader
+      .askOne((turn) => chain.readBlock(turn, number), { first: source, signal })
+      .catch((error) => (hasProblem(error, 'no-such-block') ? undefined : Promise.reject(error)));
+    const index = block && attempt(() => requireIndex(block, id, place));
+    if (index === undefined || !equalBytes(block!.transactions[index]!.data, data))
+      return undefined;
+    return { id, status, ...flags, block: describePlace(block!, index) } as const;
   }
 }
 
 /** The data may have been accepted. Responses and timeouts keep their type or name. */
 function unconfirmedError(error: unknown): unknown {
-  if (error instanceof ProblemError || error instanceof ResponseError)
+  if (
+    error instanceof ProblemError ||
+    error instanceof ResponseError ||
+    error instanceof AggregateError
+  )
     return withUnknownOutcome(error);
   const message =
     'The connection failed after the data was sent, which may have been accepted: look for it in the chain before you submit it again';

@@ -1,258 +1,405 @@
 /**
- * Submits signed envelopes, and checks that each response is about them. An envelope may go to several
- * orderers, so some can reject it while another one has admitted it. Its outcome is unknown then.
+ * Submits signed envelopes. An envelope may go to several orderers, and their claims about it may differ. This file
+ * collects those claims, and builds the result from what a verified block or enough orderers confirm. If some have
+ * rejected an envelope while another one may have admitted it, its outcome is unknown.
  */
-
-import type { ItemJson, ProblemJson, TransactionJson } from '../api/formats/json-types.ts';
+import type {
+  ItemJson,
+  PlaceJson,
+  ProblemJson,
+  TransactionJson,
+  TransactionStage,
+} from '../api/formats/json-types.ts';
+import { attempt, messageOf } from '../base/attempt.ts';
+import { anySignal } from '../base/signals.ts';
 import { toHex } from '../base/text.ts';
 import { computeEnvelopeId, encodeList } from '../ledger/envelope.ts';
 import { portableSha256 } from '../ledger/portable-hashes.ts';
-import { type Attempt, hedgedRequest, PartialResponseError } from './hedged-request.ts';
-import type { OrdererRanking } from './orderer-ranking.ts';
+import { equalBytes } from '../ledger/protobuf.ts';
+import { decodeEnvelope, isSignedByCreator } from './create-envelope.ts';
+import type { ProvedBlock } from './current-chain.ts';
+import type { OrdererTurn, Reader } from './reader.ts';
+import { confirmProblem, findAgreed } from './rejections.ts';
 import {
+  type Claimed,
+  createProblemError,
   isRejection,
   isRejectionStatus,
+  isTemporary,
   isTemporaryProblem,
   mayBeAccepted,
   ProblemError,
+  parseClaim,
   ResponseError,
+  rejectedResponse,
   totalFailure,
-  verdictOf,
+  UnsettledError,
   withUnknownOutcome,
 } from './request.ts';
-import type { PlaceCheck } from './transaction-json.ts';
+import { systemRuntime } from './system-runtime.ts';
+import { blockNumberOf, describePlace, requireIndex } from './transaction-json.ts';
 
-export type Submission = {
-  readonly ranking: OrdererRanking;
-  /** The attempt resolves to the JSON of the response. */
-  readonly post: (type: string, body: Uint8Array) => Attempt<unknown>;
-  /** It grows with the first response, which may accept only a part of a list. */
-  readonly retryMs: () => number;
-  readonly signal: AbortSignal | undefined;
-  /** For a client with `trust` that waits for `certified`. */
-  readonly places: PlaceCheck | undefined;
-  /** True once an orderer may answer with an earlier stage. */
-  readonly hasTimedOut: () => boolean;
+export type SubmitOptions = {
+  /** Default `certified`. With `trust`, `decided` waits for the certificate too, because nothing else proves a place. */
+  readonly wait?: TransactionStage;
+  /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
+  readonly timeoutSeconds?: number;
+  readonly signal?: AbortSignal;
 };
 
-/** Applications in plain JavaScript may pass an ArrayBuffer. */
-function idOf(envelope: Uint8Array): string {
-  const bytes = envelope instanceof ArrayBuffer ? new Uint8Array(envelope) : envelope;
-  return toHex(computeEnvelopeId(portableSha256, bytes));
-}
+type Result = Omit<ItemJson, 'index'>;
 
-/** What the attempts so far have shown about one envelope. */
-class Attempts {
-  /** Attempts that are under way, or have failed in a way that does not rule out their success. */
+/** What one orderer says about one envelope. `error`: its rejection of a request with only that envelope. */
+type Claim = Claimed<Result> & { readonly status: number; readonly error?: ProblemError };
+
+/** One envelope, and what the orderers have said about it so far. */
+class Item {
+  readonly envelope: Uint8Array;
+  readonly id: string;
+  result: Result | undefined;
+  /** By orderer, in the order of their first claims. */
+  readonly acceptances = new Map<string, Claim>();
+  readonly refusals = new Map<string, ProblemJson>();
+  /** The requests with this envelope that are under way, or have ended in a way that does not rule out their success. */
   unconfirmedCount = 0;
-  /** By orderer, why it has rejected the envelope. */
-  readonly #verdicts = new Map<string, string>();
-  /** The orderers that have rejected the envelope itself, as every correct one does. */
-  readonly #judgedBy = new Set<string>();
+
+  constructor(envelope: Uint8Array) {
+    // Applications in plain JavaScript may pass an ArrayBuffer.
+    this.envelope = envelope instanceof ArrayBuffer ? new Uint8Array(envelope) : envelope;
+    this.id = toHex(computeEnvelopeId(portableSha256, this.envelope));
+  }
+
+  /** Only the first orderer can tell whether the envelope is a duplicate, because the others may have it from that one. */
+  accept(status: number, block?: PlaceJson): void {
+    const { duplicate } = [...this.acceptances.values()][0]!;
+    this.result = {
+      status,
+      id: this.id,
+      ...(typeof duplicate === 'boolean' && { duplicate }),
+      ...(block && { block }),
+    };
+  }
 
   /**
-   * A rejection of the envelope has its id, unless it has none. One of the request, such as for missing
-   * credentials, may differ between orderers. So may a conflict with an envelope that is in no block yet.
+   * Correct orderers agree on a rejection that has the ID of the envelope. One of the request, such as for missing
+   * credentials, may differ between them. So may a conflict with an envelope that is in no block yet.
    */
-  onRejection(
-    orderer: string,
-    code: string | undefined,
-    { id, block }: Record<string, unknown>,
-  ): void {
-    this.#verdicts.set(orderer, verdictOf(code, { id, block }));
-    const proof = code === 'identity-conflict' ? block : id;
-    if (proof !== undefined || code === 'bad-envelope') this.#judgedBy.add(orderer);
-  }
-
-  /** True if a correct orderer is among those that have rejected the envelope as this one has. */
-  isRejected(orderer: string, { witnessCount }: OrdererRanking): boolean {
-    const same = [...this.#verdicts.values()].filter(
-      (each) => each === this.#verdicts.get(orderer),
+  mayBeOrdered(witnessCount: number): boolean {
+    const judgements = [...this.refusals.values()].filter(
+      ({ status, code, id, block }) =>
+        isRejectionStatus(status) &&
+        (code === 'bad-envelope' || (code === 'identity-conflict' ? block : id) !== undefined),
     );
-    return same.length >= witnessCount;
-  }
-
-  /** True if all orderers that have rejected the envelope may be liars, which can still have it ordered. */
-  hasDoubtfulRejection({ byzantineMax }: OrdererRanking): boolean {
-    return this.#verdicts.size > 0 && this.#verdicts.size <= byzantineMax;
-  }
-
-  mayBeOrdered({ witnessCount }: OrdererRanking): boolean {
-    return this.unconfirmedCount > 0 && this.#judgedBy.size < witnessCount;
+    return this.unconfirmedCount + this.acceptances.size > 0 && judgements.length < witnessCount;
   }
 }
 
-const unconfirmedPlace =
-  'no certified block shows the transaction at the place that an orderer names';
 const unknownDetail = 'an orderer may have accepted the transaction, and none has confirmed it';
 
-/** The error of `hedgedRequest`, for envelopes that may be ordered nevertheless. */
-function unknownOutcomeOf(error: unknown): AggregateError {
-  return withUnknownOutcome(
-    error instanceof AggregateError ? error : totalFailure(unknownDetail, [error]),
-  );
+class Submission {
+  readonly items: readonly Item[];
+  readonly #reader: Reader;
+  readonly #wait: TransactionStage;
+  readonly #signal: AbortSignal | undefined;
+  readonly #endMs: number;
+  #timeoutSeconds: number;
+
+  constructor(reader: Reader, envelopes: readonly Uint8Array[], options: SubmitOptions) {
+    const { wait = 'certified', timeoutSeconds = 30, signal } = options;
+    this.items = envelopes.map((envelope) => new Item(envelope));
+    this.#reader = reader;
+    this.#wait = reader.isWary && wait === 'decided' ? 'certified' : wait;
+    // Many calls may share the signal of the application.
+    this.#signal = signal && anySignal(signal, new AbortController().signal);
+    this.#timeoutSeconds = timeoutSeconds;
+    // The timer of an orderer may fire slightly early.
+    this.#endMs = systemRuntime.now() + 1000 * timeoutSeconds - 50;
+  }
+
+  get open(): Item[] {
+    return this.items.filter(({ result }) => result === undefined);
+  }
+
+  get #mayEndUncertified(): boolean {
+    return this.#wait === 'admitted' || systemRuntime.now() >= this.#endMs;
+  }
+
+  /** Calls `attempt` with one orderer after the other. Returns the error if they leave an item open. */
+  async run(attempt: (turn: OrdererTurn) => Promise<void>): Promise<unknown> {
+    const reader = this.#reader;
+    const { onDoubt } = reader.options;
+    const isDoubtful = ({ acceptances, refusals }: Item): boolean =>
+      onDoubt !== undefined &&
+      ![...refusals.values()].some(({ status }) => isRejectionStatus(status)) &&
+      this.#mayEndUncertified &&
+      [...acceptances.values()].some(({ status }) => status === 202);
+    const retryMs = () => (onDoubt && this.open.every(isDoubtful) ? 0 : reader.findRetryMs());
+    const limits = { signal: this.#signal, waitMs: 1000 * this.#timeoutSeconds, retryMs };
+    const error = await reader.ask(attempt, limits).then(
+      () => undefined,
+      (error) => error,
+    );
+    if (error !== undefined) this.#signal?.throwIfAborted();
+    const doubtful = this.open.filter(isDoubtful);
+    if (doubtful.length > 0) onDoubt!('too few orderers have admitted the transaction');
+    for (const item of doubtful) item.accept(202);
+    return error;
+  }
+
+  /** Rejects unless the response has a claim about each of these items. */
+  async post(turn: OrdererTurn, items: readonly Item[], isList: boolean): Promise<Claim[]> {
+    const path = `transactions?wait=${this.#wait}&timeout=${this.#timeoutSeconds}`;
+    const envelopes = items.map(({ envelope }) => envelope);
+    const content = isList
+      ? { type: 'application/vnd.verbatim.envelopes', body: encodeList(envelopes) }
+      : { type: 'application/octet-stream', body: envelopes[0]! };
+    const count = (change: number): void => {
+      for (const item of items) item.unconfirmedCount += change;
+    };
+    count(1);
+    try {
+      const response = await this.#reader.get(turn, path, {
+        ...content,
+        waitMs: 1000 * this.#timeoutSeconds,
+      });
+      // An orderer that shuts down does that.
+      if (response.status === 202 && !this.#mayEndUncertified)
+        throw new ResponseError('the orderer responded before the timeout', true);
+      // The time is over, so the other orderers need not wait again.
+      if (response.status === 202) this.#timeoutSeconds = 0;
+      const body = parseClaim<TransactionJson>(response);
+      const isReached =
+        body.status === 'certified' || (body.status === 'decided' && this.#wait === 'decided');
+      const claims: unknown = isList
+        ? body
+        : [{ ...body, stage: body.status, status: isReached ? 200 : 202, problem: undefined }];
+      if (
+        !Array.isArray(claims) ||
+        claims.length !== items.length ||
+        !items.every((item, row) => isClaimOf(claims[row], item))
+      )
+        throw new ResponseError('the response does not have a result for each transaction');
+      count(-1);
+      return claims;
+    } catch (error) {
+      if (!mayBeAccepted(error)) count(-1);
+      throw error;
+    }
+  }
+
+  /** Gives each item the result that its claims prove, if there is one. Returns why a claimed place is not proved. */
+  async judge(
+    turn: OrdererTurn,
+    items: readonly Item[],
+    claims: readonly Claim[],
+  ): Promise<unknown> {
+    const reader = this.#reader;
+    let block: ProvedBlock | undefined;
+    let failure: unknown;
+    /** After one false place, this orderer is asked for no further block. */
+    const find = async ({ id }: Item, place: unknown) => {
+      if (failure !== undefined || reader.chain === undefined) return undefined;
+      try {
+        const number = blockNumberOf(place);
+        if (block?.header.number !== `${number}`)
+          block = await reader.chain.readBlock(turn, number);
+        const index = requireIndex(block, id, place);
+        return { place: describePlace(block, index), envelope: block.envelopes[index]! };
+      } catch (error) {
+        failure = error;
+        return undefined;
+      }
+    };
+    for (const [row, item] of items.entries()) {
+      const claim = claims[row]!;
+      if (item.result !== undefined) continue;
+      if (claim.status >= 400) this.#onRefusal(turn, item, claim);
+      else item.acceptances.set(turn.source, claim);
+      if (!reader.isWary) {
+        if (claim.status < 400) item.result = claim as Result;
+        continue;
+      }
+      const isConflict =
+        Object(claim.problem).code === 'identity-conflict' && claim.block !== undefined;
+      const found = claim.status === 200 || isConflict ? await find(item, claim.block) : undefined;
+      if (found && isConflict) item.result = this.#compare(item, found.envelope, found.place);
+      else if (found && equalBytes(found.envelope, item.envelope)) item.accept(200, found.place);
+      else if (found)
+        failure = rejectedResponse('unproven', 'the block has another envelope with this ID');
+      else if (claim.status < 400) this.#judgeAcceptances(item, failure);
+    }
+    return failure;
+  }
+
+  #onRefusal(turn: OrdererTurn, item: Item, { status, id, block, problem, error }: Claim): void {
+    const refusal: ProblemJson = { ...Object(problem), status, id, block };
+    item.refusals.set(turn.source, refusal);
+    if (refusal.code === 'catching-up' && error === undefined) item.unconfirmedCount++;
+    // The reader judges the rejections of a whole request.
+    if (error !== undefined) return;
+    const rejections = [...item.refusals.values()].filter((each) => isRejectionStatus(each.status));
+    const confirmed = confirmProblem(rejections, this.#reader.witnessCount);
+    if (confirmed !== undefined) item.result = resultOf(confirmed);
+  }
+
+  /** Without the block, which may be pruned or closed to this client, enough orderers must say the same. */
+  #judgeAcceptances(item: Item, failure: unknown): void {
+    const { witnessCount, neededCount, options, chain } = this.#reader;
+    const places = [...item.acceptances.values()].flatMap(({ status, block }) =>
+      status === 200 && block ? [block] : [],
+    );
+    const isRefused =
+      chain === undefined || (isRejection(failure) && failure.code !== 'no-such-block');
+    const place = witnessCount > 1 || isRefused ? findAgreed(places, witnessCount) : undefined;
+    if (place !== undefined) {
+      if (witnessCount === 1)
+        options.onDoubt?.('the only orderer names places that no block proves');
+      item.accept(200, place as PlaceJson);
+    } else if (this.#mayEndUncertified && item.acceptances.size >= neededCount) item.accept(202);
+  }
+
+  /** An envelope that is signed again has another time. It is a duplicate if its creator has signed the same data before. */
+  #compare({ id, envelope }: Item, ordered: Uint8Array, block: PlaceJson): Result {
+    const [own, first] = [envelope, ordered].map((each) =>
+      attempt(() => decodeEnvelope(each).data),
+    );
+    const isSame =
+      own &&
+      first &&
+      equalBytes(own, first) &&
+      isSignedByCreator(this.#reader.trustedChain.trust.crypto, ordered);
+    if (isSame) return { status: 200, id, duplicate: true, block };
+    const detail = `Transaction ${id} has the same creator and nonce, and other data.`;
+    return {
+      status: 409,
+      id,
+      block,
+      problem: { code: 'identity-conflict', detail, hasOtherData: true },
+    };
+  }
 }
 
-export function submitEnvelope(
-  { ranking, post, retryMs, signal, places, hasTimedOut }: Submission,
+function isClaimOf(claim: Claim | undefined, { id }: Item): boolean {
+  const status = claim?.status;
+  if (status === 200 || status === 202) return claim!.problem === undefined && claim!.id === id;
+  return Number.isInteger(status) && status! >= 400;
+}
+
+function resultOf({ status, id, block, code, detail, outcome }: ProblemJson): Result {
+  const members = { ...(id !== undefined && { id }), ...(block !== undefined && { block }) };
+  return {
+    status,
+    ...members,
+    problem: { code, detail, ...(outcome !== undefined && { outcome }) },
+  } as Result;
+}
+
+/** The error of a submission that may be ordered nevertheless. */
+const unknownOutcomeOf = (error: unknown): AggregateError =>
+  withUnknownOutcome(
+    error instanceof AggregateError ? error : totalFailure(unknownDetail, [error]),
+  );
+
+/** The error for an attempt that leaves accepted items open. `failure`: why their block could not be read. */
+function unconfirmedError(failure: unknown): ResponseError {
+  if (failure === undefined || (isRejection(failure) && failure.code !== 'no-such-block'))
+    return new UnsettledError('too few orderers confirm the answer');
+  const why = `no certified block shows the transaction at the place that an orderer names: ${messageOf(failure)}`;
+  return rejectedResponse('unproven', why, isTemporary(failure));
+}
+
+export async function submitEnvelope(
+  reader: Reader,
   envelope: Uint8Array,
+  options: SubmitOptions,
 ): Promise<TransactionJson> {
-  const send = post('application/octet-stream', envelope);
-  const attempts = new Attempts();
-  const attempt: Attempt<TransactionJson> = async (orderer, ...rest) => {
-    attempts.unconfirmedCount++;
-    const result = (await send(orderer, ...rest).catch((error) => {
-      if (!mayBeAccepted(error)) attempts.unconfirmedCount--;
-      if (isRejection(error)) attempts.onRejection(orderer, error.code, error.problem);
-      throw error;
-    })) as TransactionJson | null;
-    if (result?.id !== idOf(envelope))
-      throw new ResponseError('the response is for another transaction');
-    const isCertified = result.status === 'certified';
-    if (places === undefined || (!isCertified && hasTimedOut())) return result;
-    const confirmed = isCertified && (await places.confirm(orderer, result, envelope, rest[0]));
-    if (confirmed) return { id: result.id, status: 'certified', ...confirmed };
-    throw new ResponseError(unconfirmedPlace);
-  };
-  return hedgedRequest(ranking, attempt, retryMs, signal).catch((error) => {
-    throw attempts.mayBeOrdered(ranking) && !signal?.aborted ? unknownOutcomeOf(error) : error;
+  const submission = new Submission(reader, [envelope], options);
+  const [item] = submission.items as [Item];
+  const error = await submission.run(async (turn) => {
+    const claims = await submission.post(turn, [item], false).catch((error): Claim[] => {
+      if (!(error instanceof ProblemError)) throw error;
+      const { status, id, block } = error.problem;
+      return [{ status: Math.max(400, status), id, block, problem: error.problem, error }];
+    });
+    const failure = await submission.judge(turn, [item], claims);
+    if (item.result === undefined) throw claims[0]!.error ?? unconfirmedError(failure);
   });
+  if (item.result === undefined)
+    throw item.mayBeOrdered(reader.witnessCount) ? unknownOutcomeOf(error) : error;
+  const { status, problem, stage, ...members } = item.result as Result & {
+    stage?: TransactionStage;
+  };
+  if (problem !== undefined)
+    throw createProblemError(status, problem.code, problem.detail, { ...members, ...problem });
+  return { id: item.id, status: stage ?? (status === 200 ? 'certified' : 'admitted'), ...members };
 }
 
 /**
- * Each attempt sends the items that are open: no orderer has accepted them, and too few have rejected
- * them. An item that stays open has the last result that it got, unless it may be ordered.
- *
- * An orderer whose pool was full gets only the first ones next time. If it got all, the bytes sent would
- * grow with the square of the length of a list that it takes in small parts.
+ * Each attempt sends the items that have no result yet. An orderer whose pool was full gets only the first ones next time.
+ * If it got all, the bytes sent would grow with the square of the length of a list that it takes in small parts.
  */
 export async function submitEnvelopes(
-  { ranking, post, retryMs, signal, places, hasTimedOut }: Submission,
+  reader: Reader,
   envelopes: readonly Uint8Array[],
+  options: SubmitOptions,
 ): Promise<readonly ItemJson[]> {
-  const open = new Map(envelopes.entries());
-  const results: ItemJson[] = [];
-  /** By index. Most lists are accepted at the first attempt, and need none. */
-  const failed = new Map<number, Attempts>();
-  /** The indexes of each attempt that has no result for its items, and may have had an effect. */
-  const unanswered = new Set<readonly number[]>();
-  const attemptsOf = (index: number): Attempts =>
-    failed.get(index) ?? (failed.set(index, new Attempts()).get(index) as Attempts);
+  const submission = new Submission(reader, envelopes, options);
   /** By orderer, so that a liar cannot slow down the requests to the others. */
   const itemsMax = new Map<string, number>();
-  const whole = encodeList(envelopes);
-  const attempt: Attempt<void> = async (orderer, ...rest) => {
-    const indexes = [...open.keys()].slice(0, itemsMax.get(orderer));
-    const isShortened = indexes.length < open.size;
-    const sent = indexes.map((index) => open.get(index) as Uint8Array);
-    const body = results.length === 0 ? whole : encodeList(sent);
-    const send = post('application/vnd.verbatim.envelopes', body);
-    unanswered.add(indexes);
-    const items = await send(orderer, ...rest).catch((error) => {
-      if (!mayBeAccepted(error)) unanswered.delete(indexes);
-      throw error;
-    });
-    if (!areResultsOf(items, sent))
-      throw new ResponseError('the response does not have a result for each transaction');
-    if (places !== undefined)
-      for (const [at, item] of items.entries()) {
-        const needsPlace = item.status === 200 || (item.status === 202 && !hasTimedOut());
-        if (needsPlace) items[at] = await confirmItem(places, orderer, item, sent[at]!, rest[0]);
-      }
-    unanswered.delete(indexes);
-    ranking.hasResponded = true;
-    itemsMax.set(orderer, itemsMaxAfter(items, itemsMax.get(orderer) ?? Infinity));
-    const hasAccepted = items.some(({ status }, at) => status < 400 && open.has(indexes[at]!));
-    for (const [at, item] of items.entries()) {
-      const index = indexes[at] as number;
-      if (!open.has(index)) continue;
-      results[index] = { ...item, index };
-      if (item.status < 400) open.delete(index);
-      else if (item.problem?.code === 'catching-up') attemptsOf(index).unconfirmedCount++;
-      else if (isRejectionStatus(item.status)) {
-        attemptsOf(index).onRejection(orderer, item.problem?.code, item);
-        if (attemptsOf(index).isRejected(orderer, ranking)) open.delete(index);
-      }
-    }
-    if (open.size > 0)
-      throw refusalOf(
-        orderer,
-        results.filter(({ index }) => open.has(index)),
-        { hasAccepted, isShortened },
-      );
-  };
-  await hedgedRequest(ranking, attempt, retryMs, signal).catch((error) => {
-    if (signal?.aborted) throw error;
-    if (results.length === 0) throw unanswered.size > 0 ? unknownOutcomeOf(error) : error;
+  const error = await submission.run(async (turn) => {
+    const { open } = submission;
+    const items = open.slice(0, itemsMax.get(turn.source));
+    const claims = await submission.post(turn, items, true);
+    reader.hasResponded = true;
+    itemsMax.set(turn.source, itemsMaxAfter(claims, itemsMax.get(turn.source) ?? Infinity));
+    const failure = await submission.judge(turn, items, claims);
+    if (items.some(({ result }) => result !== undefined && result.status < 400)) turn.onProgress();
+    if (submission.open.length === 0) return;
+    const left = claims.filter((_, row) => items[row]!.result === undefined);
+    if (left.some(({ status }) => status < 400)) throw unconfirmedError(failure);
+    const mayPass =
+      items.length < open.length ||
+      left.some(({ status, problem }) => isTemporaryProblem(status, Object(problem).code));
+    throw new ResponseError('the orderer refused transactions of the list', mayPass);
   });
-  for (const indexes of unanswered)
-    for (const index of indexes) attemptsOf(index).unconfirmedCount++;
-  return results.map((item) => {
-    const attempts = item.status >= 400 ? failed.get(item.index) : undefined;
-    return attempts?.mayBeOrdered(ranking) || attempts?.hasDoubtfulRejection(ranking)
-      ? unknownItem(item, idOf(envelopes[item.index] as Uint8Array))
-      : item;
+  const { items } = submission;
+  const { witnessCount } = reader;
+  const hasClaims = items.some(({ acceptances, refusals }) => acceptances.size + refusals.size > 0);
+  if (error !== undefined && !hasClaims)
+    throw items.some((item) => item.mayBeOrdered(witnessCount)) ? unknownOutcomeOf(error) : error;
+  return items.map((item, index) => {
+    const { block, ...members } = conclude(reader, item);
+    // The places in a list have no hash and no time.
+    const place = block && { block: { number: block.number, index: block.index } };
+    return Object.assign({ index }, members, place, { index });
   });
+}
+
+/** The result of an item of a list, when no orderer is asked any more. */
+function conclude({ witnessCount, neededCount, liarsMax }: Reader, item: Item): Result {
+  const { id, result } = item;
+  if (result !== undefined && (result.status < 400 || result.problem?.hasOtherData)) return result;
+  const refusals = [...item.refusals.values()];
+  const rejections = refusals.filter(({ status }) => isRejectionStatus(status));
+  // Liars that have rejected the envelope can still have it ordered.
+  const confirmed =
+    rejections.length > 0
+      ? confirmProblem(rejections, liarsMax + 1)
+      : confirmProblem(refusals, neededCount);
+  if (confirmed !== undefined && !item.mayBeOrdered(witnessCount))
+    return result ?? resultOf(confirmed);
+  const lastAnswer =
+    refusals.length > 0 ? ` One orderer says: ${JSON.stringify(refusals.at(-1)!.detail)}` : '';
+  const detail = `The outcome is unknown: ${unknownDetail}.${lastAnswer}`;
+  return { status: 503, id, problem: { code: 'catching-up', detail, outcome: 'unknown' } };
 }
 
 /**
  * How many items an orderer gets after this response. While its pool is full, the number is halved, down to twice
  * what the pool had room for. Otherwise it doubles.
  */
-function itemsMaxAfter(items: readonly ItemJson[], previousMax: number): number {
-  const fittingCount = items.filter(({ problem }) => problem?.code !== 'pool-full').length;
-  if (fittingCount === items.length) return 2 * previousMax;
-  return Math.max(Math.ceil(items.length / 2), 2 * fittingCount);
-}
-
-/** An item without a confirmed place gets a result with which it is sent again. */
-async function confirmItem(
-  places: PlaceCheck,
-  orderer: string,
-  item: ItemJson,
-  envelope: Uint8Array,
-  signal: AbortSignal,
-): Promise<ItemJson> {
-  const { index, status, id = '' } = item;
-  const confirmed = status === 200 && (await places.confirm(orderer, item, envelope, signal));
-  if (!confirmed)
-    return { index, status: 503, problem: { code: 'catching-up', detail: unconfirmedPlace } };
-  // The places in a list have no hash and no time.
-  const { hash, time, ...block } = confirmed.block;
-  return { index, status, id, ...confirmed, block };
-}
-
-/** In the form in which an orderer reports an unknown outcome. */
-function unknownItem({ index, problem }: ItemJson, id: string): ItemJson {
-  const detail = `The outcome is unknown: ${unknownDetail}. The last answer was: ${problem?.detail}`;
-  return { index, status: 503, id, problem: { code: 'catching-up', detail, outcome: 'unknown' } };
-}
-
-function areResultsOf(items: unknown, envelopes: readonly Uint8Array[]): items is ItemJson[] {
-  if (!Array.isArray(items) || items.length !== envelopes.length) return false;
-  return envelopes.every((envelope, index) => {
-    const { status, id, problem } = items[index] ?? {};
-    if (status === 200 || status === 202) return problem === undefined && id === idOf(envelope);
-    return Number.isInteger(status) && status >= 400;
-  });
-}
-
-/**
- * Tells `hedgedRequest` whether to ask this orderer again, and whether to prefer others. `hasAccepted`: the orderer
- * has just accepted other items of the list. `isShortened`: it did not get all open items, so the last results of
- * some may be those of a liar.
- */
-function refusalOf(
-  orderer: string,
-  items: readonly ItemJson[],
-  { hasAccepted, isShortened }: { readonly hasAccepted: boolean; readonly isShortened: boolean },
-): Error {
-  const detail = 'the orderer refused transactions of the list';
-  // The code differs between orderers, because their verdicts are compared for each item, and not for the list.
-  if (!isShortened && items.every(({ status }) => isRejectionStatus(status)))
-    return new ProblemError({ status: 400, code: orderer, detail } as ProblemJson);
-  const isTemporary =
-    isShortened || items.some(({ status, problem }) => isTemporaryProblem(status, problem?.code));
-  if (hasAccepted) return new PartialResponseError(detail, isTemporary);
-  return new ResponseError(detail, isTemporary);
+function itemsMaxAfter(claims: readonly Claim[], previousMax: number): number {
+  const fittingCount = claims.filter(({ problem }) => Object(problem).code !== 'pool-full').length;
+  if (fittingCount === claims.length) return 2 * previousMax;
+  return Math.max(Math.ceil(claims.length / 2), 2 * fittingCount);
 }

@@ -1,4 +1,72 @@
-/** Parses server-sent events from a response body (WHATWG HTML §9.2). */
+/** Reads the server-sent events (WHATWG HTML §9.2) of one stream of one orderer. It verifies nothing. */
+import type { HeaderEventJson } from '../api/formats/json-types.ts';
+import { attempt } from '../base/attempt.ts';
+import { anySignal } from '../base/signals.ts';
+import {
+  type Claimed,
+  type Fetch,
+  ResponseError,
+  request,
+  timeoutError,
+  UnsettledError,
+} from './request.ts';
+import { systemRuntime } from './system-runtime.ts';
+
+type FeedOptions = {
+  readonly fetch: Fetch;
+  readonly stallMs: number;
+  readonly signal: AbortSignal;
+};
+
+export class EventFeed {
+  readonly orderer: string;
+  /** When the last part of an unfinished event has arrived. */
+  partAtMs = -Infinity;
+  readonly #closed = new AbortController();
+  readonly #events: AsyncGenerator<ServerEvent, void, void>;
+
+  constructor(orderer: string, path: string, options: FeedOptions) {
+    this.orderer = orderer;
+    this.#events = this.#read(`${orderer}/${path}`, options);
+  }
+
+  async *#read(url: string, { fetch, stallMs, signal }: FeedOptions) {
+    // The time that the application spends on an event does not count.
+    const waitFor = <T>(data: Promise<T>): Promise<T> => {
+      const onStall = () => this.#closed.abort(timeoutError(`no data received for ${stallMs} ms`));
+      return data.finally(systemRuntime.after(stallMs, onStall));
+    };
+    const options = {
+      fetch,
+      accept: 'text/event-stream',
+      signal: anySignal(signal, this.#closed.signal),
+    };
+    const { body } = await waitFor(request(url, options));
+    if (body === null) return;
+    yield* readEvents(body, (chunk) =>
+      waitFor(chunk).finally(() => (this.partAtMs = systemRuntime.now())),
+    );
+  }
+
+  /** A block, `idle` if the orderer has no new one, or `end` after the last one. Rejects when the stream is over. */
+  async next(): Promise<Claimed<HeaderEventJson> | 'idle' | 'end'> {
+    const { value } = await this.#events.next();
+    this.partAtMs = -Infinity;
+    if (value === undefined) throw new ResponseError('the stream was interrupted', true);
+    if (value.event === 'comment') return 'idle';
+    if (value.event === 'end') return 'end';
+    const data = Object(attempt(() => JSON.parse(value.data)));
+    if (value.event === 'block' || value.event === 'header') return data;
+    const why = `the orderer ended the stream: ${JSON.stringify(data.reason)}`;
+    throw ['restart', 'slow'].includes(data.reason)
+      ? new UnsettledError(why)
+      : new ResponseError(why, true);
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+}
 
 export type ServerEvent = { readonly event: string; readonly data: string };
 

@@ -1,9 +1,11 @@
-/** Reads and merges the evidence of several orderers. The caller verifies each item. */
-import type { Evidence } from '../ledger/verify/evidence.ts';
+/** Reads and merges the evidence of several orderers. */
+import { readAnchor } from '../ledger/verify/anchor.ts';
+import { type Evidence, verifyEvidence } from '../ledger/verify/evidence.ts';
+import type { Reader } from './reader.ts';
 import { parseJson, type ResponseContent, ResponseError } from './request.ts';
 
 /** Copies only the known members, so that no item is nested too deeply to be compared or printed. */
-export function readEvidence({ body }: ResponseContent): Evidence[] {
+function parseEvidence({ body }: ResponseContent): Evidence[] {
   try {
     return parseJson<Evidence[]>(body).map(({ version, consenter, kind, statements, members }) => ({
       version: Number(version) as Evidence['version'],
@@ -20,8 +22,32 @@ export function readEvidence({ body }: ResponseContent): Evidence[] {
   }
 }
 
-/** Returns each item once. Short lists come first, so that a flood of items delays no others. */
-export function mergeEvidence(lists: Iterable<Evidence[]>): Evidence[] {
-  const items = [...lists].sort((a, b) => a.length - b.length).flat();
+/** Returns each item once. With `trust`, those that are not valid are left out. */
+export async function readEvidence(reader: Reader): Promise<Evidence[]> {
+  const { trust } = reader.options;
+  const lists = await reader.ask(
+    async (turn) => parseEvidence(await reader.get(turn, 'evidence')),
+    {
+      subject: 'that there is no further evidence',
+      isEnough: ({ length }) => length >= reader.neededCount,
+      isComplete: ({ length }) => length === reader.orderers.length,
+    },
+  );
+  // A correct orderer has only valid items, so a flood of false ones costs one verification.
+  const validPartOf = (list: Evidence[]): Evidence[] => {
+    const end = trust
+      ? list.findIndex(
+          (item) =>
+            !verifyEvidence(
+              trust.crypto,
+              item,
+              readAnchor(trust.crypto, trust.genesis).genesis.bytes,
+            ).ok,
+        )
+      : -1;
+    return end < 0 ? list : list.slice(0, end);
+  };
+  // Short lists come first, so that a flood of items delays no others.
+  const items = lists.sort((a, b) => a.length - b.length).flatMap(validPartOf);
   return [...new Map(items.map((item) => [JSON.stringify(item), item])).values()];
 }

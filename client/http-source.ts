@@ -1,9 +1,8 @@
-/** Connects the light client to the REST interface of orderers, and to the clock of Node or of a browser. */
+/** Connects the light client to the REST interface of orderers. */
 import type { ChainJson, ClaimJson, HeaderJson } from '../api/formats/json-types.ts';
-import { toHex } from '../base/text.ts';
 import { splitList } from '../ledger/envelope.ts';
 import { isBlockNumber } from './arguments.ts';
-import type { Runtime, Source } from './light/source.ts';
+import type { Source } from './light/source.ts';
 import {
   type Fetch,
   fetchBody,
@@ -14,15 +13,6 @@ import {
 } from './request.ts';
 import { fetchStoredBlock, fetchStoredBlocks } from './stored-blocks.ts';
 
-export const systemRuntime: Runtime = {
-  now: () => performance.now(),
-  after(ms, onTime) {
-    const timer = setTimeout(onTime, ms);
-    return () => clearTimeout(timer);
-  },
-  nonce: () => toHex(crypto.getRandomValues(new Uint8Array(32))),
-};
-
 /** Time without any data after which a request fails. */
 const timeoutMs = 10_000;
 /** Enough for the largest certificate, in which each signature names its signer by an identity. */
@@ -30,19 +20,16 @@ const headerBytesMax = 4 << 20;
 /** Orderers end a list of config blocks at 512 KiB. Only a single larger block exceeds that. */
 const configPage = { bytesMax: 64 << 20, countMax: 10_000 };
 
-export type HttpSource = Required<Source> & {
-  header(number: number, signal: AbortSignal): Promise<HeaderJson>;
-};
+export type HttpSource = Required<Source>;
 
 /** `base`: the URL below which the orderer at `url` has the routes of the channel. */
 export function httpSource(url: string, base = `${url}/v1`, fetch?: Fetch): HttpSource {
-  const header: HttpSource['header'] = async (number, signal) => {
+  const header = async (number: number, signal: AbortSignal): Promise<HeaderJson> => {
     const options = { fetch, signal, timeoutMs, bytesMax: headerBytesMax };
     return parseJson((await fetchBody(`${base}/blocks/${number}/header`, options)).body);
   };
   return {
     url,
-    header,
     async state(signal) {
       const options = { fetch, signal, timeoutMs };
       const { height, oldest = '0' } = await fetchSmallJson<ChainJson>(`${base}/chain`, options);

@@ -24,6 +24,8 @@ export type KeyCredentials = {
   readonly certified?: Pick<Credentials, 'ca'> | undefined;
   /** For addresses from the chain. */
   readonly guard?: AddressGuard | undefined;
+  /** A `publicKeyId`. With it, `createKeyFetch` sends requests only to a server that proves that key. */
+  readonly serverKey?: string | undefined;
 };
 
 export type AnyCredentials = Credentials | KeyCredentials;
@@ -63,9 +65,8 @@ export const createRandomIdentity = (): KeyIdentity =>
 /** `more`: further options of the socket. `serverKey` is only asked for here, and the caller compares it. */
 export function connectByKey(
   { protocol, hostname, port }: Pick<URL, 'protocol' | 'hostname' | 'port'>,
-  { identity, certified, guard }: KeyCredentials,
+  { identity, certified, guard, serverKey = '' }: KeyCredentials,
   more: object = {},
-  serverKey = '',
 ): Socket {
   const host = hostname.replace(/^\[|\]$/g, '');
   const refusal = guard?.check(host);
@@ -94,13 +95,11 @@ function serverKeyOf(socket: TLSSocket): string {
   return publicKey.export({ type: 'spki', format: 'der' }).toString('hex');
 }
 
-/**
- * With `serverKey`, a `publicKeyId`, requests go only to a server that proves that key. No redirect is followed: a faulty
- * orderer could otherwise choose the requests that another one gets.
- */
-export function createKeyFetch(credentials: KeyCredentials, serverKey?: string): Fetch {
+/** No redirect is followed: a faulty orderer could otherwise choose the requests that another one gets. */
+export function createKeyFetch(credentials: KeyCredentials): Fetch {
+  const { serverKey } = credentials;
   return createAgentFetch('manual', (url, callback) => {
-    const socket = connectByKey(url, credentials, {}, serverKey);
+    const socket = connectByKey(url, credentials);
     const fail = (why: string, code: string) =>
       socket.destroy(Object.assign(new Error(why), { code }));
     const timer = setTimeout(

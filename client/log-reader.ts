@@ -16,52 +16,35 @@ import { parseProof, proofBytesMax, verifyProof } from '../proofs/proof.ts';
 import { noteBytesMax } from '../proofs/signed-note.ts';
 import { type Rejected, toVerdict } from '../proofs/text-format.ts';
 import { formatTilePath, servedBytesOf, type Tile, TiledTree } from '../proofs/tiles.ts';
-import { askAll } from './ask-all.ts';
 import type { Trust } from './chain-verifier.ts';
-import type { CurrentChain } from './current-chain.ts';
-import { type Attempt, hedgedRequest, slowResponseMsMax } from './hedged-request.ts';
 import { rootOf, type VerifiedConfig } from './light/configs.ts';
 import { witnessCount } from './light/witnesses.ts';
-import type { Requester } from './reader.ts';
-import { fetchBody, ProblemError, rejectedResponse, totalFailure } from './request.ts';
-import { readPlace } from './transaction-json.ts';
-
-/** Time without any data after which a request counts as failed. */
-const timeoutMs = 10_000;
+import type { OrdererTurn, Reader } from './reader.ts';
+import { createProblemError, hasProblem, rejectedResponse, totalFailure } from './request.ts';
+import { readPlace } from './verified-reads.ts';
 
 export class LogReader {
-  readonly #requester: Requester;
+  readonly #reader: Reader;
 
-  constructor(requester: Requester) {
-    this.#requester = requester;
-  }
-
-  /** Throws unless the client has a valid block 0. */
-  get #chain(): CurrentChain {
-    const chain = this.#requester.chain;
-    if (chain === undefined) throw new TypeError('this call needs the option trust, with block 0');
-    return chain;
+  constructor(reader: Reader) {
+    this.#reader = reader;
   }
 
   get trust(): Trust {
-    return this.#chain.trust;
-  }
-
-  /** Returns the first valid response of an orderer. */
-  askOne<T>(attempt: Attempt<T>): Promise<T> {
-    const { ranking, retryMs } = this.#requester;
-    return hedgedRequest(ranking, attempt, retryMs, AbortSignal.timeout(slowResponseMsMax));
+    return this.#reader.trustedChain.trust;
   }
 
   /** How many orderers must agree: enough to include a correct one, or all that the client was given. */
   witnessCount(config: VerifiedConfig): number {
-    const { length } = this.#requester.ranking.orderers;
+    const { length } = this.#reader.orderers;
     return Math.min(length, witnessCount(config, length));
   }
 
   /** All configs up to the one in force. */
   readConfigs(): Promise<VerifiedConfig[]> {
-    return this.#chain.readConfigs(this.#requester.retryMs);
+    const chain = this.#reader.trustedChain;
+    // A survey asks all orderers, so it is repeated as if they were one.
+    return this.#reader.askOne(({ signal }) => chain.readConfigs(signal), { sources: ['all'] });
   }
 
   async readPolicy(block = Number.POSITIVE_INFINITY): Promise<string> {
@@ -80,45 +63,47 @@ export class LogReader {
   }
 
   readProof(id: string): Promise<string> {
-    return this.askOne(async (orderer, signal) => {
-      const url = `${orderer}/transactions/${id}/proof`;
-      const served = fromUtf8(await this.#fetch(url, 'text/plain', proofBytesMax, signal));
+    return this.#reader.askOne(async (turn) => {
+      const served = fromUtf8(
+        await this.#fetch(turn, `transactions/${id}/proof`, 'text/plain', proofBytesMax),
+      );
       const { envelope, checkpoint } = requireValid(toVerdict(() => parseProof(served)));
       requireValid(toVerdict(() => parseCheckpoint(checkpoint)));
       const proof = served.slice(0, -checkpoint.length) + (await this.#complete(checkpoint));
-      const trust = this.#requester.chain?.trust;
+      const trust = this.#reader.chain?.trust;
       if (trust === undefined) return proof;
       if (toHex(computeEnvelopeId(trust.crypto.sha256, envelope)) !== id)
         throw rejectedResponse('unproven', 'the proof is for another transaction');
       const { block, index } = await this.#verify((policy) =>
         verifyProof(trust.crypto, proof, policy),
       );
-      if (await this.#chain.mayHaveAbandonedBlocks()) {
+      if (await this.#reader.trustedChain.mayHaveAbandonedBlocks()) {
         const place = { number: String(block), index };
-        const found = await readPlace(this.#chain, orderer, id, place, signal);
-        if (!equalBytes(envelope, found.envelope))
+        const found = await readPlace(this.#reader, turn, id, place);
+        if (!equalBytes(envelope, found.block.envelopes[found.index]!))
           throw rejectedResponse(
             'unproven',
             'the proof is of a history that a restart has abandoned',
           );
       }
+      this.#reader.trustedChain.onBlock(block);
       return proof;
     });
   }
 
   /** A faulty orderer can serve an outdated checkpoint, so the largest of several is taken. */
   async readCheckpoint(): Promise<string> {
-    const { witnessCount } = this.#requester.ranking;
+    const { witnessCount } = this.#reader;
     return (await this.selectLargest(await this.readCheckpoints(2 * witnessCount - 1))).text;
   }
 
   /** The path of an entry of a verified checkpoint, from the tiles of any orderer. */
   readInclusion(index: number, { size, root }: Checkpoint): Promise<Inclusion> {
     const { sha256 } = this.trust.crypto;
-    return this.askOne(async (orderer, signal) => {
+    return this.#reader.askOne(async (turn) => {
       const falseTiles = rejectedResponse('forged', 'the tiles do not belong to the checkpoint');
       const tree = new TiledTree(sha256, size, async (tile) => {
-        const hashes = await this.#fetchTile(orderer, tile, signal);
+        const hashes = await this.#fetchTile(turn, tile);
         return hashes.length === servedBytesOf(tile) ? hashes : Promise.reject(falseTiles);
       });
       const inclusion = await tree.inclusion(index);
@@ -132,34 +117,28 @@ export class LogReader {
    * blocks. Their local checkpoints then count if they reach `sizeMin`, so that lagging is not taken for a loss.
    */
   async readCheckpoints(count: number, sizeMin = 0) {
-    const attempt = async (orderer: string, signal: AbortSignal) => {
-      const url = `${orderer}/log/checkpoint`;
+    const reader = this.#reader;
+    const attempt = async (turn: OrdererTurn) => {
       try {
-        return await this.#fetchCheckpoint(url, signal);
+        return await this.#fetchCheckpoint(turn, '');
       } catch (error) {
-        const isUnconfirmed = error instanceof ProblemError && error.code === 'catching-up';
-        if (!isUnconfirmed || !(await this.#isHybrid())) throw error;
-        const local = await this.#fetchCheckpoint(`${url}?covers=local`, signal).catch(() => {});
+        if (!hasProblem(error, 'catching-up') || !(await reader.chain?.isHybrid())) throw error;
+        const local = await this.#fetchCheckpoint(turn, '?covers=local').catch(() => {});
         if (local === undefined || local.size < sizeMin) throw error;
         return local;
       }
     };
-    const { ranking, retryMs } = this.#requester;
-    const limits = { retryMs, othersMs: ranking.defaultSilenceMs, count };
-    return [...(await askAll(ranking, attempt, limits)).values()];
-  }
-
-  /** Undefined without `trust`. */
-  #isHybrid(): Promise<boolean> | undefined {
-    return this.#requester.chain?.withConfigs(
-      async ({ configs }) => configs.at(-1)!.faultModel.name === 'hybrid',
-    );
+    return reader.ask(attempt, {
+      subject: 'that the checkpoint is the latest',
+      isEnough: ({ length }) => length >= reader.neededCount,
+      isComplete: ({ length }) => length >= count,
+    });
   }
 
   /** After a restart, the largest may be of the abandoned history. Then enough of the others must extend it. */
   async selectLargest<Each extends Checkpoint>(checkpoints: readonly Each[]): Promise<Each> {
     const descending = checkpoints.toSorted((a, b) => b.size - a.size);
-    if (!(await this.#requester.chain?.mayHaveAbandonedBlocks())) return descending[0]!;
+    if (!(await this.#reader.chain?.mayHaveAbandonedBlocks())) return descending[0]!;
     for (const candidate of descending) {
       const longer = descending.filter(({ size }) => size >= candidate.size);
       const results = await Promise.allSettled(
@@ -168,7 +147,7 @@ export class LogReader {
       const extending = results.filter(
         (each) => each.status === 'fulfilled' && each.value.kind !== 'replaced',
       );
-      if (extending.length >= this.#requester.ranking.witnessCount) return candidate;
+      if (extending.length >= this.#reader.witnessCount) return candidate;
     }
     const why = rejectedResponse('unproven', 'too few orderers have the same history', true);
     throw totalFailure('no checkpoint is confirmed', [why]);
@@ -179,9 +158,9 @@ export class LogReader {
     earlier: Checkpoint,
     later: Checkpoint,
   ): Promise<Exclude<Consistency, { kind: 'false-tiles' }>> {
-    return this.askOne(async (orderer, signal) => {
+    return this.#reader.askOne(async (turn) => {
       const result = await checkConsistency(this.trust.crypto, earlier, later, (tile) =>
-        this.#fetchTile(orderer, tile, signal),
+        this.#fetchTile(turn, tile),
       );
       if (result.kind !== 'false-tiles') return result;
       throw rejectedResponse('forged', 'the tiles do not belong to the checkpoint');
@@ -189,32 +168,34 @@ export class LogReader {
   }
 
   /** With `trust`, the checkpoint is verified. */
-  async #fetchCheckpoint(url: string, signal: AbortSignal) {
-    const served = fromUtf8(await this.#fetch(url, 'text/plain', noteBytesMax, signal));
+  async #fetchCheckpoint(turn: OrdererTurn, query: string) {
+    const served = fromUtf8(
+      await this.#fetch(turn, `log/checkpoint${query}`, 'text/plain', noteBytesMax),
+    );
     const { origin, size, root } = requireValid(toVerdict(() => parseCheckpoint(served)));
     const text = await this.#complete(served);
-    const trust = this.#requester.chain?.trust;
+    const trust = this.#reader.chain?.trust;
     if (trust) await this.#verify((policy) => verifyCheckpoint(trust.crypto, text, policy));
     return { origin, size, root, text };
   }
 
   /** Other tools need the signature of the shared key. Version 0.4 has none, and a faulty orderer can leave it out. */
   async #complete(checkpoint: string): Promise<string> {
-    const known = await this.#requester.chain?.withConfigs(async (each) => each);
+    const known = await this.#reader.chain?.withConfigs(async (each) => each);
     const log = known && identifyLog(known.configs);
     return log ? addSharedSignature(this.trust.crypto.sha256, log, checkpoint) : checkpoint;
   }
 
   /** The tile is not verified. */
-  #fetchTile(orderer: string, tile: Tile, signal: AbortSignal): Promise<Uint8Array> {
-    const url = `${orderer}/log/tile/${formatTilePath(tile)}`;
-    return this.#fetch(url, 'application/octet-stream', servedBytesOf(tile), signal);
+  #fetchTile(turn: OrdererTurn, tile: Tile): Promise<Uint8Array> {
+    const path = `log/tile/${formatTilePath(tile)}`;
+    return this.#fetch(turn, path, 'application/octet-stream', servedBytesOf(tile));
   }
 
   #verify<Valid extends { readonly ok: true }>(
     verify: (policy: string) => Valid | Rejected,
   ): Promise<Valid> {
-    return this.#chain.withConfigs(async ({ configs }) => {
+    return this.#reader.trustedChain.withConfigs(async ({ configs }) => {
       const verdict = verify(formatPolicy(this.trust.crypto.sha256, configs) ?? throwNotLogged());
       if (verdict.ok) return verdict;
       // After a change of members, an orderer signs under the previous config for a moment.
@@ -222,9 +203,8 @@ export class LogReader {
     });
   }
 
-  async #fetch(url: string, accept: string, bytesMax: number, signal: AbortSignal) {
-    const { fetch } = this.#requester;
-    return (await fetchBody(url, { fetch, accept, bytesMax, signal, timeoutMs })).body;
+  async #fetch(turn: OrdererTurn, path: string, accept: string, bytesMax: number) {
+    return (await this.#reader.get(turn, path, { accept, bytesMax })).body;
   }
 }
 
@@ -235,12 +215,5 @@ function requireValid<Valid extends { readonly ok: true }>(verdict: Valid | Reje
 
 /** The verified configs show this, so it is reported as if the orderers had. */
 export function throwNotLogged(): never {
-  throw new ProblemError({
-    type: '/problems/not-logged',
-    title: 'The channel has no transparency log',
-    status: 404,
-    code: 'not-logged',
-    detail: `There is no log, because ${proofsOffCause}.`,
-    instance: '',
-  });
+  throw createProblemError(404, 'not-logged', `There is no log, because ${proofsOffCause}.`);
 }

@@ -16,7 +16,8 @@ export type ClientOptions = {
   /**
    * Time, in ms, for which a request is repeated while all orderers are unreachable, restarting or
    * overloaded. Default 30,000. With 0, each orderer is tried once. For a list, the time begins anew whenever
-   * an orderer accepts a part of it.
+   * a part of it is accepted. Two minutes after its end, and after the `timeoutSeconds` of a submission, a request fails
+   * whatever an orderer is still sending.
    */
   readonly retryMs?: number;
   /** The same until an orderer has responded for the first time. Default: `retryMs`. */
@@ -37,8 +38,10 @@ export type ClientOptions = {
    */
   readonly onRestart?: ((restart: OperatorRestart) => void) | undefined;
   /**
-   * With `trust`, `transactions` begins with a block that enough orderers have. With this option, the first orderer
-   * makes the list alone once the others have pruned blocks. It can then omit transactions, but not forge any.
+   * Some answers rest on the word of several orderers, such as which block is the `latest`. If too few confirm one, the call
+   * fails. With this option, it calls this function with the reason instead, and returns what it has.
    */
+  readonly onDoubt?: ((why: string) => void) | undefined;
+  /** With `trust`, `oldest` is a block that enough orderers have. With this option, it is that of the first one if that is older. */
   readonly isFirstArchive?: boolean;
 };

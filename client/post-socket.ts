@@ -1,6 +1,6 @@
 /**
- * Sends one POST request after another on a connection. With undici's `Client` in its place, a write
- * took 19 % more CPU in a gateway (1.52 ms instead of 1.28), and 6 % longer at the median.
+ * Sends one POST request after another on a connection. With undici in place of this file and of the reader of
+ * streams, a lone write takes about 7 % longer at the median, and a quarter more of the gateway's CPU time.
  *
  * The response may come from a Byzantine orderer. Only its status and length are parsed, its size and
  * time are bounded, and the connection is closed after any response of another form.

@@ -6,14 +6,17 @@ import { equalBytes } from '../ledger/protobuf.ts';
 import { requireKey, toDataBytes } from './arguments.ts';
 import type { AsyncSigner } from './async-signer.ts';
 import { createEnvelopeAsync, decodeEnvelope, type EnvelopeOptions } from './create-envelope.ts';
+import type { DataSubmitter } from './data-submission.ts';
+import { submitEnvelope } from './envelope-submission.ts';
 import type { ProvenTransaction, Prover } from './prover.ts';
+import { type Reader, retryPauseMs } from './reader.ts';
 import {
   createProblemError,
   hasProblem,
   hasUnknownOutcome,
   withUnknownOutcome,
 } from './request.ts';
-import { pause, retryPauseMs } from './retry-pause.ts';
+import { systemRuntime } from './system-runtime.ts';
 
 export type ProvenSubmission = Pick<
   EnvelopeOptions,
@@ -26,21 +29,19 @@ export type ProvenSubmission = Pick<
   readonly signal?: AbortSignal;
 };
 
-type Waiting = Pick<ProvenSubmission, 'timeoutSeconds' | 'signal'>;
-
-type Submitter = {
-  submit(envelope: Uint8Array, options: Waiting): Promise<TransactionJson>;
-  submitData(
-    data: Uint8Array,
-    options: Waiting & { readonly idempotencyKey: string },
-  ): Promise<TransactionJson>;
-};
-
 /** What differs with the one who signs. `known`: how the application can find the transaction after an error. */
 type Steps = {
-  readonly submit: () => Promise<TransactionJson>;
+  /** Resolves to the answer, and for data to the orderer that has given it. */
+  readonly submit: () => Promise<readonly [TransactionJson, string?]>;
   readonly prove: () => Promise<ProvenTransaction>;
   readonly known: { readonly id: string } | { readonly idempotencyKey: string };
+  readonly envelope?: Uint8Array;
+};
+
+type Parts = {
+  readonly reader: Reader;
+  readonly prover: Prover;
+  readonly submitter: DataSubmitter;
 };
 
 /** True if an orderer says that an earlier call has used the key. That envelope has another time, even with the same data. */
@@ -50,17 +51,17 @@ const isKeyUsed = (error: unknown): boolean =>
     : hasProblem(error, 'identity-conflict') || hasProblem(error, 'idempotency-conflict');
 
 export async function submitAndProve(
-  client: Submitter,
-  prover: Prover,
+  parts: Parts,
   submission: ProvenSubmission,
 ): Promise<ProvenTransaction & { readonly duplicate: boolean }> {
   const { timeoutSeconds = 30, signal } = submission;
   const data = toDataBytes(submission.data);
-  const { submit, prove, known } = await prepare(client, prover, { ...submission, data });
-  const deadlineMs = performance.now() + 1000 * timeoutSeconds;
-  for (let round = 1; ; await pause(retryPauseMs(round++), signal)) {
-    const answer = await submit().catch((error) => {
-      if (isKeyUsed(error)) return;
+  const { scheduler } = parts.reader;
+  const { submit, prove, known, envelope } = await prepare(parts, { ...submission, data });
+  const deadlineMs = systemRuntime.now() + 1000 * timeoutSeconds;
+  for (let round = 1; ; await scheduler.pause(retryPauseMs(round++), signal)) {
+    const [answer, orderer] = await submit().catch((error) => {
+      if (isKeyUsed(error)) return [];
       // The rejection of a repeat says nothing about the first attempt.
       const mayBeOrdered = hasUnknownOutcome(error) || (round > 1 && !signal?.aborted);
       throw mayBeOrdered ? withUnknownOutcome(Object.assign(error, known)) : error;
@@ -68,21 +69,28 @@ export async function submitAndProve(
     const proven = await prove().catch((error) => {
       if (hasProblem(error, 'identity-conflict')) throw error;
       // The earlier transaction may still wait for its block, or be lost with the orderer that has admitted it.
-      if (hasProblem(error, 'no-such-transaction') && performance.now() < deadlineMs) return;
+      if (hasProblem(error, 'no-such-transaction') && systemRuntime.now() < deadlineMs) return;
       const message = `the transaction may be ordered, but is not proved: ${error.message}`;
       throw withUnknownOutcome(Object.assign(new Error(message, { cause: error }), known));
     });
-    if (proven === undefined) continue;
-    if (equalBytes(proven.data, data))
-      return { ...proven, duplicate: answer === undefined || answer.duplicate === true };
+    if (proven === undefined) {
+      // An orderer that has named an older transaction with the same data must not get the next attempt.
+      if (orderer !== undefined) parts.submitter.avoid(orderer);
+      continue;
+    }
+    const duplicate = envelope
+      ? !equalBytes(proven.envelope, envelope)
+      : answer?.id !== proven.id || answer.duplicate === true;
+    if (equalBytes(proven.data, data)) return { ...proven, duplicate };
     const detail = `Transaction ${proven.id} was submitted with this key, and has other data.`;
-    throw createProblemError(409, 'idempotency-conflict', detail, { id: proven.id });
+    const conflict = createProblemError(409, 'idempotency-conflict', detail, { id: proven.id });
+    // Each orderer signs its own envelope, so the data that has lost a race for the key may be ordered, too.
+    throw orderer === undefined ? conflict : withUnknownOutcome(conflict);
   }
 }
 
 async function prepare(
-  client: Submitter,
-  prover: Prover,
+  { reader, prover, submitter }: Parts,
   { signer, ...submission }: ProvenSubmission & { readonly data: Uint8Array },
 ): Promise<Steps> {
   const { data, timeoutSeconds = 30, signal } = submission;
@@ -95,7 +103,7 @@ async function prepare(
       submission.idempotencyKey ?? toHex(crypto.getRandomValues(new Uint8Array(16))),
     );
     return {
-      submit: () => client.submitData(data, { ...waiting, idempotencyKey }),
+      submit: () => submitter.submit(data, { ...waiting, idempotencyKey }),
       prove: () => prover.findByKey({ idempotencyKey }),
       known: { idempotencyKey },
     };
@@ -103,7 +111,8 @@ async function prepare(
   const envelope = await createEnvelopeAsync({ ...submission, signer, channel: prover.channel });
   const { nonce, creator } = headerViews(parseEnvelope(envelope)!.payload)!;
   return {
-    submit: () => client.submit(envelope, waiting),
+    envelope,
+    submit: async () => [await submitEnvelope(reader, envelope, waiting)],
     prove: () => prover.proveSigned(nonce, creator),
     known: { id: decodeEnvelope(envelope).id },
   };

@@ -10,32 +10,23 @@ import {
   writerNonceOf,
 } from '../api/formats/idempotency-keys.ts';
 import type { TransactionJson } from '../api/formats/json-types.ts';
-import { anySignal } from '../base/signals.ts';
 import { fromBase64, toHex } from '../base/text.ts';
-import {
-  headerViews,
-  parseEnvelope,
-  parseSerializedIdentity,
-  serializedIdentity,
-} from '../ledger/envelope.ts';
+import { headerViews, parseEnvelope, serializedIdentity } from '../ledger/envelope.ts';
 import { empty, equalBytes } from '../ledger/protobuf.ts';
 import { readAnchor } from '../ledger/verify/anchor.ts';
 import { type Receipt, verifyReceipt } from '../ledger/verify/receipt.ts';
 import { parseEntry } from '../proofs/entry.ts';
 import { parseProof } from '../proofs/proof.ts';
 import { requireCount, requireKey } from './arguments.ts';
-import { agreeOnItems } from './ask-all.ts';
-import { type DecodedEnvelope, decodeEnvelope } from './create-envelope.ts';
+import { type DecodedEnvelope, decodeEnvelope, isSignedByCreator } from './create-envelope.ts';
 import type { CurrentChain } from './current-chain.ts';
-import { hedgedRequest, slowResponseMsMax } from './hedged-request.ts';
-import { OrdererRanking } from './orderer-ranking.ts';
-import type { Read, Requester } from './reader.ts';
+import type { OrdererTurn, Reader } from './reader.ts';
+import { findAgreed } from './rejections.ts';
 import {
   createProblemError,
   hasProblem,
-  isRejection,
   ProblemError,
-  parseJson,
+  parseClaim,
   ResponseError,
   rejectedResponse,
   totalFailure,
@@ -75,15 +66,14 @@ type ProofSource = {
 };
 
 export class Prover {
-  readonly #requester: Requester;
+  readonly #reader: Reader;
   readonly #chain: CurrentChain;
   readonly #source: ProofSource;
   readonly channel: string;
 
-  constructor(requester: Requester, source: ProofSource) {
-    const { chain } = requester;
-    if (chain === undefined) throw new TypeError('this call needs the option trust, with block 0');
-    this.#requester = requester;
+  constructor(reader: Reader, source: ProofSource) {
+    const chain = reader.trustedChain;
+    this.#reader = reader;
     this.#chain = chain;
     this.#source = source;
     this.channel = readAnchor(chain.trust.crypto, chain.trust.genesis).genesis.channel;
@@ -126,14 +116,14 @@ export class Prover {
     const { sha256 } = this.#chain.trust.crypto;
     const nonce = writerNonceOf(sha256, key, index, requireCount('line', line ?? 0));
     const [creator = empty, other] = creatorsOf(msp ?? defaultMspId, certificate);
-    const isUnknown = (error: unknown): error is ProblemError =>
-      hasProblem(error, 'no-such-transaction');
     return this.proveSigned(nonce, creator)
       .catch((error) =>
-        other && isUnknown(error) ? this.proveSigned(nonce, other) : Promise.reject(error),
+        other && hasProblem(error, 'no-such-transaction')
+          ? this.proveSigned(nonce, other)
+          : Promise.reject(error),
       )
       .catch((error) => {
-        if (!isUnknown(error)) throw error;
+        if (!hasProblem(error, 'no-such-transaction')) throw error;
         // The orderer was asked for an ID, which the application has never seen.
         const detail = `No transaction of this signer was found for the key ${JSON.stringify(key)}. ${error.message}`;
         throw new ProblemError({ ...error.problem, detail }, error.retryAfterMs);
@@ -170,47 +160,28 @@ export class Prover {
    * that is, or which name this client has. So enough orderers to include a correct one must give the same answer.
    */
   async #askForId(key: string, index: number, client: string | undefined) {
-    const requester = this.#requester;
-    const { orderers, witnessCount, defaultSilenceMs } = requester.ranking;
+    const reader = this.#reader;
     const parameters = { key, index: `${index}`, ...(client !== undefined && { client }) };
-    const read: Read<Pick<TransactionJson, 'id' | 'client'>> = ({ body }) => {
-      const { id, status, client } = Object(parseJson(body)) as TransactionJson;
-      if (!/^[0-9a-f]{64}$/.test(id)) throw new ResponseError('the response has no valid ID');
+    const path = `transactions/by-key?${new URLSearchParams(parameters)}`;
+    const attempt = async (turn: OrdererTurn) => {
+      const { id, status, client } = parseClaim<TransactionJson>(await reader.get(turn, path));
+      if (typeof id !== 'string' || !/^[\da-f]{64}$/.test(id))
+        throw new ResponseError('the response has no valid ID');
       // Another orderer may have admitted another transaction for the key.
       if (status === 'admitted')
         throw createProblemError(404, 'no-such-transaction', 'The key is in no block yet.');
-      return { id, ...(typeof client === 'string' && { client }) };
+      return { id, client: typeof client === 'string' ? client : undefined };
     };
-    const path = `transactions/by-key?${new URLSearchParams(parameters)}`;
-    const attempt = requester.attempt(path, {}, read);
-    const finished = new AbortController();
-    const signal = anySignal(finished.signal, AbortSignal.timeout(slowResponseMsMax));
-    const rejections: ProblemError[] = [];
-    const answers = orderers.map(async function* (orderer) {
-      const only = new OrdererRanking([orderer], defaultSilenceMs);
-      // A rejection is an answer, too, so that agreeing on it does not wait for an orderer that is down.
-      yield await hedgedRequest(only, attempt, requester.retryMs, signal).catch((error) => {
-        if (!isRejection(error)) throw error;
-        rejections.push(error);
-        return error.code;
-      });
-    });
-    const { value } = await agreeOnItems(answers, witnessCount)
-      .next()
-      .finally(() => finished.abort());
-    if (typeof value === 'object') return value;
-    const same = rejections.filter(({ code }) => code === value);
-    // The application must learn that the transaction may be in a pruned block.
-    throw same.find(({ problem }) => problem['oldest'] !== undefined) ?? same[0];
+    const { witnessCount } = reader;
+    const isEnough = (answers: readonly object[]) =>
+      findAgreed(answers, witnessCount) !== undefined;
+    return findAgreed(await reader.ask(attempt, { width: witnessCount, isEnough }), witnessCount)!;
   }
 
   #isSigned({ envelope }: ProvenTransaction, nonce: Uint8Array, creators: readonly Uint8Array[]) {
-    const { payload = empty, signature = empty } = parseEnvelope(envelope) ?? {};
-    const headers = headerViews(payload);
+    const headers = headerViews(parseEnvelope(envelope)?.payload ?? empty);
     if (headers === undefined || !equalBytes(headers.nonce, nonce)) return false;
     if (!creators.some((creator) => equalBytes(creator, headers.creator))) return false;
-    const pem = parseSerializedIdentity(headers.creator)?.idBytes ?? empty;
-    // Keys on other curves exist only under Fabric's rules, where the orderers verify every signature.
-    return this.#chain.trust.crypto.publicKey(pem)?.verify(payload, signature) ?? true;
+    return isSignedByCreator(this.#chain.trust.crypto, envelope);
   }
 }

@@ -1,14 +1,15 @@
 /** Sends one request to one orderer and classifies its failures. */
 
 import type { ProblemJson } from '../api/formats/json-types.ts';
+import { anySignal } from '../base/signals.ts';
 import { concat, fromUtf8 } from '../ledger/protobuf.ts';
 import type { Reason } from '../ledger/verify/rejection.ts';
 import { parseExactJson } from './exact-json.ts';
-import { aggregate } from './light/source-picker.ts';
-import { StallTimer } from './stall-timer.ts';
+import { aggregate } from './light/source.ts';
+import { systemRuntime } from './system-runtime.ts';
 
 /** Maximum size of a problem, and of other responses without blocks or lists. */
-const smallBytesMax = 1 << 16;
+export const smallBytesMax = 1 << 16;
 
 /** The orderer rejected the request. `/problems/{code}` on any orderer explains the code. */
 export class ProblemError extends Error {
@@ -37,7 +38,7 @@ export function createProblemError(
   return new ProblemError({ ...names, status, code, detail, ...extensions });
 }
 
-export const hasProblem = (error: unknown, code: string): boolean =>
+export const hasProblem = (error: unknown, code: string): error is ProblemError =>
   error instanceof ProblemError && error.code === code;
 
 /** There is a response, but it is invalid, or comes from a proxy and not from an orderer. */
@@ -52,6 +53,13 @@ export class ResponseError extends Error {
     super(message);
     this.isTemporary = isTemporary;
     this.status = status;
+  }
+}
+
+/** The orderer has done nothing wrong, but its answer does not settle the question yet. It is asked again. */
+export class UnsettledError extends ResponseError {
+  constructor(message: string) {
+    super(message, true);
   }
 }
 
@@ -164,15 +172,16 @@ function foreignResponse(url: string, status: number, contentType: string): Resp
 export async function readBody(
   { body }: Response,
   bytesMax: number,
-  waitFor = <T>(data: Promise<T>): Promise<T> => data,
+  onBytes?: (count: number) => void,
 ): Promise<Uint8Array> {
   const parts: Uint8Array[] = [];
   if (body === null) return concat(parts);
   const reader = body.getReader();
   let length = 0;
   for (;;) {
-    const { value } = await waitFor(reader.read());
+    const { value } = await reader.read();
     if (value === undefined) return concat(parts);
+    onBytes?.(value.length);
     length += value.length;
     parts.push(value);
     if (length <= bytesMax) continue;
@@ -189,32 +198,56 @@ export type ResponseContent = {
 
 export type FetchOptions = RequestOptions & {
   readonly bytesMax: number;
-  /** Time without any data, in ms, after which the request fails. */
+  /** In ms. A response that may be large gets more time while its bytes arrive. */
   readonly timeoutMs: number;
 };
 
-/** Like `request`, and reads the whole response. */
+export const timeoutError = (why: string): Error => new DOMException(why, 'TimeoutError');
+
+/**
+ * Like `request`, and reads the whole response. Each byte of a large one earns it another millisecond, up to `timeoutMs`
+ * from now. So it passes a link of 8 kbit/s, and a liar that sends a byte now and then gains no time.
+ */
 export async function fetchBody(
   url: string,
   { bytesMax, timeoutMs, signal, ...options }: FetchOptions,
 ): Promise<ResponseContent> {
-  const stall = new StallTimer(signal);
-  const response = await stall.waitFor(
-    request(url, { ...options, signal: stall.signal }),
-    timeoutMs,
-  );
-  const body = await readBody(response, bytesMax, (data) => stall.waitFor(data, timeoutMs));
-  return { status: response.status, headers: response.headers, body };
+  const late = new AbortController();
+  let untilMs = systemRuntime.now() + timeoutMs;
+  const checkTime = (): void => {
+    const leftMs = untilMs - systemRuntime.now();
+    if (leftMs >= 1) cancel = systemRuntime.after(leftMs, checkTime);
+    else late.abort(timeoutError(`the response has stalled for ${timeoutMs} ms`));
+  };
+  let cancel = systemRuntime.after(timeoutMs, checkTime);
+  const onBytes = (count: number): void => {
+    untilMs = Math.min(untilMs + count, systemRuntime.now() + timeoutMs);
+  };
+  try {
+    const response = await request(url, { ...options, signal: anySignal(signal, late.signal) });
+    const body = await readBody(response, bytesMax, bytesMax > smallBytesMax ? onBytes : undefined);
+    return { status: response.status, headers: response.headers, body };
+  } finally {
+    cancel();
+  }
 }
 
-/** Fetches a small object. `timeoutMs` limits the whole request, however its bytes arrive. */
+/** Fetches a small object. */
 export async function fetchSmallJson<T extends object>(
   url: string,
   options: Omit<FetchOptions, 'bytesMax'>,
 ): Promise<T> {
-  const stall = new StallTimer(options.signal);
-  const response = fetchBody(url, { ...options, bytesMax: smallBytesMax, signal: stall.signal });
-  const value = parseJson<T | null>((await stall.waitFor(response, options.timeoutMs)).body);
+  return parseClaim<T>(await fetchBody(url, { ...options, bytesMax: smallBytesMax })) as T;
+}
+
+/**
+ * What an orderer has sent in the place of a `T`. It is no `T`, so the compiler does not let it become a result: a result
+ * is built from verified blocks, or from the members on which enough orderers agree.
+ */
+export type Claimed<T> = { readonly [Name in keyof T]?: unknown };
+
+export function parseClaim<T>({ body }: ResponseContent): Claimed<T> {
+  const value = parseJson<unknown>(body);
   if (typeof value === 'object' && value !== null) return value;
   throw new ResponseError('the response is not a JSON object');
 }
@@ -277,20 +310,6 @@ export const isTemporaryProblem = (status: number, code: string | undefined): bo
 /** True if the orderer would reject the same request again. */
 export const isRejection = (error: unknown): error is ProblemError =>
   error instanceof ProblemError && isRejectionStatus(error.problem.status);
-
-/** Equal for the rejections of correct orderers that have the same blocks. */
-export const verdictOf = (code: unknown, { id, block }: Record<string, unknown>): string =>
-  JSON.stringify([code, id, Object(block).number, Object(block).index]);
-
-/** The problems by their verdicts, the most frequent first. So a liar does not choose the one that is reported. */
-export function groupProblems(errors: readonly ProblemError[]): ProblemError[][] {
-  const groups = new Map<string, ProblemError[]>();
-  for (const error of errors) {
-    const verdict = `${error.problem.status} ${verdictOf(error.code, error.problem)}`;
-    groups.set(verdict, [error, ...(groups.get(verdict) ?? [])]);
-  }
-  return [...groups.values()].reverse().sort((a, b) => b.length - a.length);
-}
 
 export const isRejectionStatus = (status: number): boolean =>
   status < 500 && !isOverloadStatus(status);

@@ -1,10 +1,20 @@
-/** The requests and responses with which a client reads `/transactions` page by page. */
+/**
+ * Lists transactions. A client with `trust` reads the blocks of the range and filters them itself, so no orderer can forge
+ * or omit a transaction. For a filter, it skips the blocks in which enough orderers find no match.
+ */
+import { matchesFilter } from '../api/formats/envelope-content.ts';
 import type { ListedTransactionJson } from '../api/formats/json-types.ts';
 import { type BlockName, encodeBlockName, isBlockNumber } from './arguments.ts';
-import { parseJson, type ResponseContent, ResponseError } from './request.ts';
+import { findLatest, findOldest } from './chain-ends.ts';
+import type { ProvedBlock } from './current-chain.ts';
+import type { Attempt, OrdererTurn, Reader } from './reader.ts';
+import { findAgreed } from './rejections.ts';
+import { hasProblem, parseJson, ResponseError } from './request.ts';
+import { blockNumberOf, type Decoding, describeTransaction } from './transaction-json.ts';
+import { isTime, readHeader } from './verified-reads.ts';
 
 export type TransactionQuery = {
-  /** A fingerprint in hex, or an MSP id. The orderer reads only the blocks of this creator. */
+  /** A fingerprint in hex, or an MSP id. Only the blocks of this creator are read. */
   readonly creator?: string | undefined;
   /** A name of common.HeaderType, such as `MESSAGE`. */
   readonly type?: string | undefined;
@@ -15,56 +25,209 @@ export type TransactionQuery = {
   /** `desc` begins with the newest transaction. Default: `asc`. */
   readonly order?: 'asc' | 'desc' | undefined;
   /** With it, each transaction has its `data`. In `json`, a number that JavaScript would round is a string. */
-  readonly decode?: 'base64' | 'text' | 'json' | undefined;
+  readonly decode?: Decoding | undefined;
   readonly signal?: AbortSignal;
 };
 
 /** Where a page begins: a block, and the index of a transaction in it. Without one, it has the whole block. */
-export type PageStart = { readonly from: BlockName; readonly index?: number };
-export type Page = {
-  readonly items: readonly ListedTransactionJson[];
-  readonly next: PageStart | undefined;
-};
+type PageStart = { readonly from: BlockName; readonly index?: number };
 
-export const firstPageStart = ({ from, order }: TransactionQuery): PageStart => ({
-  from: from ?? (order === 'desc' ? 'latest' : 'oldest'),
-});
+/** Blocks from `first` to `last`, in the order of the list. */
+type Run = { readonly first: number; readonly last: number };
 
-export function pagePath(query: TransactionQuery, { from, index }: PageStart): string {
-  const { until, creator, type, decode } = query;
-  // Earlier versions reject this parameter, and need not get its default.
-  const order = query.order === 'asc' ? undefined : query.order;
-  const parameters = Object.entries({ from, index, until, order, creator, type, decode }).flatMap(
-    ([name, value]) => (value === undefined ? [] : `${name}=${encodeBlockName(value)}`),
-  );
-  return `transactions?${parameters.join('&')}&limit=1000`;
+const blocksPerRequestMax = 1_000;
+/** Orderers end a response at about 4 MiB. */
+const growingBytesMax = 2 << 20;
+/** If too few orderers can search, this many blocks are read before they are asked again. */
+const unsearchedBlocks = 10_000;
+
+const stepOf = ({ order }: TransactionQuery): number => (order === 'desc' ? -1 : 1);
+
+/** What one orderer after the other lists. */
+export async function* listUnverified(reader: Reader, query: TransactionQuery) {
+  let next: PageStart | undefined = {
+    from: query.from ?? (stepOf(query) > 0 ? 'oldest' : 'latest'),
+  };
+  while (next !== undefined) {
+    const start: PageStart = next;
+    const page = await reader.askOne((turn) => readPage(reader, turn, query, start), {
+      signal: query.signal,
+    });
+    yield* page.items as ListedTransactionJson[];
+    next = page.next;
+  }
 }
 
 /**
- * Takes only the position from `Link`, so that the next page can come from another orderer, and a
- * faulty one can lead the client neither to another address nor in a circle.
+ * Takes only the position from `Link`, so that the next page can come from another orderer, and a faulty one can lead the
+ * client neither to another address nor in a circle.
  */
-export function readPage(
-  { headers, body }: ResponseContent,
+async function readPage(
+  reader: Reader,
+  turn: OrdererTurn,
+  query: TransactionQuery,
   start: PageStart,
-  { order, decode }: TransactionQuery,
-): Page {
-  const items = parseJson<ListedTransactionJson[]>(body, decode);
+) {
+  const { until, creator, type, decode } = query;
+  // Earlier versions reject this parameter, and need not get its default.
+  const order = query.order === 'asc' ? undefined : query.order;
+  const parameters = Object.entries({ ...start, until, order, creator, type, decode }).flatMap(
+    ([name, value]) => (value === undefined ? [] : `${name}=${encodeBlockName(value)}`),
+  );
+  const { headers, body } = await reader.get(
+    turn,
+    `transactions?${parameters.join('&')}&limit=1000`,
+  );
+  const items = parseJson<unknown[]>(body, decode);
   if (!Array.isArray(items)) throw new ResponseError('the response is not a list of transactions');
-  const [, query] = /\?([^>]*)>; rel="next"/.exec(headers.get('link') ?? '') ?? [];
-  if (query === undefined) return { items, next: undefined };
-  const parameters = new URLSearchParams(query);
-  const [from, index] = [parameters.get('from') ?? '', parameters.get('index')];
-  const next = { from: Number(from), ...(index !== null && { index: Number(index) }) };
-  if (!isBlockNumber(from) || !isBlockNumber(index ?? '0') || !isAhead(next, start, order))
-    throw new ResponseError('the next page does not begin after this one', true);
-  return { items, next };
+  const [, link] = /\?([^>]*)>; rel="next"/.exec(headers.get('link') ?? '') ?? [];
+  if (link === undefined) return { items, next: undefined };
+  const { from, index } = Object.fromEntries(new URLSearchParams(link));
+  const next = { from: Number(from), ...(index !== undefined && { index: Number(index) }) };
+  const firstIndex = stepOf(query) > 0 ? 0 : Number.MAX_SAFE_INTEGER;
+  const distance =
+    next.from - Number(start.from) || (next.index ?? firstIndex) - (start.index ?? firstIndex);
+  const isAhead = typeof start.from !== 'number' || stepOf(query) * distance > 0;
+  if (isBlockNumber(from) && isBlockNumber(index ?? '0') && isAhead) return { items, next };
+  throw new ResponseError('the next page does not begin after this one', true);
 }
 
-function isAhead(next: PageStart, start: PageStart, order: TransactionQuery['order']): boolean {
-  if (typeof start.from !== 'number') return true;
-  const [step, firstIndex] = order === 'desc' ? [-1, Number.MAX_SAFE_INTEGER] : [1, 0];
-  const blocks = Number(next.from) - start.from;
-  const transactions = (next.index ?? firstIndex) - (start.index ?? firstIndex);
-  return step * (blocks || transactions) > 0;
+export async function* listVerified(reader: Reader, query: TransactionQuery) {
+  const { from, until, order = 'asc', decode = 'base64' } = query;
+  if (!['asc', 'desc'].includes(order) || !['base64', 'text', 'json'].includes(decode))
+    throw new TypeError('`order` must be asc or desc, and `decode` base64, text or json');
+  const step = stepOf(query);
+  const high = await findHighest(reader, (step > 0 ? until : from) ?? 'latest', query);
+  const low = await findLowest(reader, (step > 0 ? from : until) ?? 'oldest', query);
+  if (low > high) return;
+  const range = step > 0 ? { first: low, last: high } : { first: high, last: low };
+  for await (const run of findRuns(reader, query, range))
+    for await (const block of readRun(reader, query, run)) {
+      const matches = block.transactions.filter((each) => matchesFilter(each, query));
+      for (const { index } of step > 0 ? matches : matches.reverse())
+        yield describeTransaction(block, index, query.decode);
+    }
+}
+
+/** The number of the block with this name. Infinity if enough orderers confirm that the chain has not reached it. */
+function findNumber(
+  reader: Reader,
+  name: BlockName,
+  { signal }: TransactionQuery,
+): Promise<number> {
+  return reader
+    .askOne((turn) => readHeader(reader, turn, name), { signal })
+    .then(blockNumberOf, (error) =>
+      hasProblem(error, 'no-such-block') ? Infinity : Promise.reject(error),
+    );
+}
+
+function findLowest(reader: Reader, name: BlockName, query: TransactionQuery) {
+  if (name === 'oldest') return findOldest(reader, { signal: query.signal });
+  if (name === 'latest') return findLatest(reader, { signal: query.signal });
+  return isBlockNumber(`${name}`) ? Number(name) : findNumber(reader, name, query);
+}
+
+/** A time names the last block of that time or an earlier one. */
+async function findHighest(reader: Reader, name: BlockName, query: TransactionQuery) {
+  if (name === 'oldest' || name === 'latest') return findLowest(reader, name, query);
+  const afterMs = isTime(name) ? new Date(name).getTime() + 1 : Number.NaN;
+  const find = async (): Promise<number> =>
+    Number.isNaN(afterMs)
+      ? findNumber(reader, name, query)
+      : (await findNumber(reader, new Date(afterMs), query)) - 1;
+  const number = await find();
+  if (number < Infinity) return number;
+  // The chain may have grown beyond the name since it was looked for.
+  const latest = await findLatest(reader, { signal: query.signal });
+  return Math.min(latest, await find());
+}
+
+/** Yields the parts of the range that may have matches. */
+async function* findRuns(
+  reader: Reader,
+  query: TransactionQuery,
+  { first, last }: Run,
+): AsyncGenerator<Run, void, void> {
+  const step = stepOf(query);
+  const isFiltered = query.creator !== undefined || (query.type ?? 'MESSAGE') !== 'MESSAGE';
+  if (!isFiltered) return yield { first, last };
+  for (let from = first; step * (last - from) >= 0; ) {
+    const { runs, end } = await searchBlocks(reader, query, { first: from, last });
+    yield* runs;
+    from = end + step;
+  }
+}
+
+/**
+ * Lets the orderers search the range up to some `end`. A block is skipped only if a correct orderer has found no match in
+ * it. So a liar can only cause more blocks to be read.
+ */
+async function searchBlocks(reader: Reader, query: TransactionQuery, { first, last }: Run) {
+  const { witnessCount } = reader;
+  const step = stepOf(query);
+  // The distances from the first block make both orders alike.
+  const distanceOf = (number: number): number => Math.max(0, step * (number - first));
+  const range = { ...query, until: last, decode: undefined };
+  const attempt: Attempt<{ reach: number; matches: number[] }> = async (turn) => {
+    const { items, next } = await readPage(reader, turn, range, { from: first });
+    const reach = Math.min(distanceOf(next?.from ?? last), distanceOf(last));
+    const matches = items.map((item) => distanceOf(blockNumberOf(Object(item).block)));
+    // The orderer has not searched all of the block in which its next page begins.
+    return { reach, matches: [...new Set(next ? [...matches, reach] : matches)] };
+  };
+  const pages = await reader
+    .ask(attempt, {
+      signal: query.signal,
+      width: witnessCount,
+      retryMs: () => 0,
+      isEnough: ({ length }) => length >= witnessCount,
+      isComplete: (pages) => findAgreed(pages, witnessCount) !== undefined,
+    })
+    .catch((error) => (hasProblem(error, 'schema') ? Promise.reject(error) : undefined));
+  const blockAt = (distance: number): number => first + step * distance;
+  if (pages === undefined) {
+    const end = blockAt(Math.min(unsearchedBlocks, distanceOf(last)));
+    return { runs: [{ first, last: end }], end };
+  }
+  const reach = pages.map((page) => page.reach).sort((a, b) => b - a)[witnessCount - 1]!;
+  const searches = pages.map((page) => ({ ...page, matches: new Set(page.matches) }));
+  const isWanted = (distance: number): boolean =>
+    distance <= reach &&
+    searches.filter((each) => each.reach >= distance && !each.matches.has(distance)).length <
+      witnessCount;
+  const wanted = [...new Set(pages.flatMap(({ matches }) => matches))].filter(isWanted);
+  const runs: Run[] = [];
+  for (const number of wanted.sort((a, b) => a - b).map(blockAt)) {
+    const isNext = runs.at(-1)?.last === number - step;
+    runs.push({ first: isNext ? runs.pop()!.first : number, last: number });
+  }
+  return { runs, end: blockAt(reach) };
+}
+
+/** Requests more and more blocks at a time, because the application may want only the first transactions. */
+async function* readRun(
+  reader: Reader,
+  query: TransactionQuery,
+  { first, last }: Run,
+): AsyncGenerator<ProvedBlock> {
+  const step = stepOf(query);
+  for (let next = first, count = 1; step * (last - next) >= 0; ) {
+    count = Math.min(count, blocksPerRequestMax, step * (last - next) + 1);
+    const [from, countMax] = [step > 0 ? next : next - count + 1, count];
+    const blocks = await reader
+      .askOne((turn) => reader.trustedChain.readBlocks(turn, from, countMax), {
+        isBulk: true,
+        signal: query.signal,
+      })
+      // A descending list has its newer blocks before it reports that the older ones are pruned.
+      .catch((error) => (from < next && hasProblem(error, 'pruned') ? [] : Promise.reject(error)));
+    const bytes = blocks.reduce((sum, block) => sum + block.bytes.length, 0);
+    const isWhole = blocks.length === count;
+    count = isWhole ? (bytes < growingBytesMax ? 2 * count : count) : Math.ceil(count / 2);
+    // In descending order, a response that is cut off lacks the block that comes next.
+    if (step < 0 && !isWhole) continue;
+    yield* step > 0 ? blocks : blocks.toReversed();
+    next += step * blocks.length;
+  }
 }

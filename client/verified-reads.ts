@@ -1,210 +1,173 @@
-/** The reads of a client with `trust`. A response that is false, or not the requested one, counts as none. */
-import { matchesFilter } from '../api/formats/envelope-content.ts';
-import { dropUnknown } from '../api/formats/json-schema.ts';
-import type {
-  BlockJson,
-  HeaderJson,
-  ListedTransactionJson,
-  TransactionJson,
-} from '../api/formats/json-types.ts';
-import * as schemas from '../api/formats/json-types.ts';
-import { anySignal } from '../base/signals.ts';
-import { parseRawDataBlock } from '../ledger/block.ts';
-import { equalBytes } from '../ledger/protobuf.ts';
+/**
+ * The reads of a client with `trust`. An orderer's response only tells where to look, and brings the bytes to verify.
+ * Each result is built from a verified block.
+ */
+import type { HeaderJson, TransactionJson } from '../api/formats/json-types.ts';
+import { toHex } from '../base/text.ts';
+import { parseBlockHeader } from '../ledger/block.ts';
+import { readAnchor } from '../ledger/verify/anchor.ts';
+import {
+  makeReceipt,
+  type Receipt,
+  rebuildBlock,
+  verifyReceipt,
+} from '../ledger/verify/receipt.ts';
 import { type BlockName, encodeBlockName } from './arguments.ts';
-import { agreeOnItems } from './ask-all.ts';
-import type { StreamOptions } from './block-stream.ts';
-import type { VerifiedHeader } from './chain-verifier.ts';
-import type { CurrentChain, StoredBlock } from './current-chain.ts';
-import { type Attempt, hedgedRequest } from './hedged-request.ts';
-import { OrdererRanking } from './orderer-ranking.ts';
-import { asBytes, type Read, type Requester } from './reader.ts';
-import { parseJson, ResponseError, rejectedResponse, totalFailure } from './request.ts';
-import { withDetail } from './streams.ts';
+import type { ProvedBlock } from './current-chain.ts';
+import { asBytes, type OrdererTurn, type Reader } from './reader.ts';
+import { findAgreed } from './rejections.ts';
+import {
+  createProblemError,
+  parseClaim,
+  ResponseError,
+  rejectedResponse,
+  UnsettledError,
+} from './request.ts';
 import {
   blockNumberOf,
-  checkFirstOfTime,
-  describeContent,
-  describeListed,
-  readPlace,
-  verifyHeader,
+  type Decoding,
+  describePlace,
+  describeTransaction,
+  requireIndex,
 } from './transaction-json.ts';
-import type { TransactionQuery } from './transaction-lists.ts';
 
-export class VerifiedRequests {
-  readonly #chain: CurrentChain;
-  readonly #requester: Requester;
+/** A verified header from this orderer. Whether it is the `latest` or the `oldest` one is not checked. */
+export async function readHeader(reader: Reader, turn: OrdererTurn, name: BlockName) {
+  const chain = reader.trustedChain;
+  const claim = parseClaim<HeaderJson>(
+    await reader.get(turn, `blocks/${encodeBlockName(name)}/header`),
+  );
+  const number = blockNumberOf(claim);
+  // The header of a config block can be verified only together with its config.
+  const header =
+    claim.kind === 'config'
+      ? (await chain.readBlock(turn, number)).header
+      : await chain.verifyHeader(number, claim);
+  await requireNamed(reader, turn, header, name);
+  return header;
+}
 
-  constructor(chain: CurrentChain, requester: Requester) {
-    this.#chain = chain;
-    this.#requester = requester;
+export async function readBlock(reader: Reader, turn: OrdererTurn, name: BlockName) {
+  const { body } = await reader.get(turn, `blocks/${encodeBlockName(name)}`, asBytes);
+  const block = await reader.trustedChain.verifyBlock(parseBlockHeader(body)?.number ?? 0, body);
+  await requireNamed(reader, turn, block.header, name);
+  return block;
+}
+
+export const isTime = (name: BlockName): boolean => `${name}`.includes(':');
+
+/** Throws unless a verified block is the one that was asked for. */
+export async function requireNamed(
+  reader: Reader,
+  turn: OrdererTurn,
+  { number, hash, time }: HeaderJson,
+  name: BlockName,
+): Promise<void> {
+  if (!isTime(name)) {
+    if (['latest', hash, number].includes(`${name}`)) return;
+    throw rejectedResponse('unproven', `block ${number} is not block ${name}`);
   }
+  // A block without an agreed time counts as one of 1970, as it does at the orderers.
+  if (new Date(time ?? 0) < new Date(name))
+    throw new ResponseError(`block ${number} is older than the requested time`);
+  if (Number(number) < 2) return;
+  // Only the block before it shows that the orderer has not begun too late.
+  const before = await readHeader(reader, turn, Number(number) - 1);
+  if (new Date(before.time ?? 0) >= new Date(name))
+    throw new ResponseError(`block ${number} is not the first one of the requested time`);
+}
 
-  /** Only the envelopes prove the ids and the count. */
-  block(name: BlockName, detail: StreamOptions['transactions']): Promise<BlockJson> {
-    return this.#readNamed(name, '?transactions=full', async ({ body }) => {
-      const block = parseJson<BlockJson>(body);
-      const verified = await this.#chain.verify(blockNumberOf(block), (each) =>
-        each.verifyBlock(block),
-      );
-      return [verified, withDetail(block, detail)];
-    });
-  }
+export type Found = { readonly block: ProvedBlock; readonly index: number };
 
-  header(name: BlockName): Promise<HeaderJson> {
-    return this.#readNamed(name, '/header', async ({ body }, orderer, signal) => {
-      const header = parseJson<HeaderJson>(body);
-      return [
-        await verifyHeader(this.#chain, orderer, header, signal),
-        dropUnknown(schemas.header, header),
-      ];
-    });
-  }
+/** The transaction with this ID, at the place that the orderer of this turn names. */
+export async function readPlace(
+  reader: Reader,
+  turn: OrdererTurn,
+  id: string,
+  place: unknown,
+): Promise<Found> {
+  const block = await reader.trustedChain.readBlock(turn, blockNumberOf(place));
+  return { block, index: requireIndex(block, id, place) };
+}
 
-  blockBytes(name: BlockName): Promise<Uint8Array> {
-    const read: Read<[VerifiedHeader, Uint8Array]> = async ({ body }) => {
-      const number = parseRawDataBlock(body)?.header.number ?? 0;
-      return [await this.#chain.verify(number, (each) => each.verifyBlock(body)), body];
-    };
-    return this.#readNamed(name, '', read, asBytes);
-  }
-
-  async #readNamed<T>(
-    name: BlockName,
-    suffix: string,
-    read: Read<[VerifiedHeader, T]>,
-    content = {},
-  ): Promise<T> {
-    const { ranking } = this.#requester;
-    const isEnd = name === 'latest' || name === 'oldest';
-    const end =
-      isEnd && ranking.orderers.length > 1 ? await this.#requester.askNumber(name) : undefined;
-    const isNamed = ({ number, hash }: VerifiedHeader): boolean => {
-      if (!isEnd) return name === hash || `${name}` === `${number}`;
-      return end === undefined || (name === 'latest' ? number >= end : number <= end);
-    };
-    const check: Read<T> = async (response, orderer, signal) => {
-      const [verified, value] = await read(response, orderer, signal);
-      if (`${name}`.includes(':'))
-        await checkFirstOfTime(this.#chain, orderer, verified, new Date(name), signal);
-      else if (!isNamed(verified))
-        throw rejectedResponse('unproven', `block ${verified.number} is not block ${name}`);
-      return value;
-    };
-    return this.#requester.request(`blocks/${encodeBlockName(name)}${suffix}`, content, check);
-  }
-
-  /**
-   * Nothing proves an earlier stage than `certified`, and only one orderer may know of it. So that answer counts
-   * only after the others were asked for a later one.
-   */
-  async transaction(
-    path: string,
-    id: string,
-    decode: TransactionQuery['decode'],
-  ): Promise<TransactionJson> {
-    const pending = new Set<string>();
-    let isFirst = true;
-    const read: Read<TransactionJson> = async ({ body }, orderer, signal) => {
-      const { status, block } = Object(parseJson(body)) as TransactionJson;
-      if (status === 'admitted' || status === 'decided') {
-        pending.add(orderer);
-        if (isFirst || pending.size >= this.#requester.ranking.witnessCount)
-          return { id, status, ...(block && { block }) };
-        throw new ResponseError('the transaction is not certified');
-      }
-      const { envelope, place } = await readPlace(this.#chain, orderer, id, block, signal);
-      return {
-        id,
-        status: 'certified',
-        block: place,
-        ...(decode && describeContent(this.#chain, envelope, decode)),
-      };
-    };
-    const first = await this.#requester.request(path, {}, read);
-    isFirst = false;
-    return first.status === 'certified'
-      ? first
-      : this.#requester.tryEach(path, read).catch(() => first);
-  }
-
-  /** The id covers only creator and nonce, so the block has to show the rest. */
-  envelope(id: string): Promise<Uint8Array> {
-    const path = `transactions/${id}`;
-    const read: Read<Uint8Array> = async ({ body }, orderer, signal) => {
-      const { block } = await this.transaction(path, id, undefined);
-      const { envelope } = await readPlace(this.#chain, orderer, id, block, signal);
-      if (equalBytes(body, envelope)) return body;
-      throw rejectedResponse('forged', 'the envelope is not the one in the block');
-    };
-    return this.#requester.request(path, asBytes, read);
-  }
-
-  /** If the list depends on one orderer, each item is taken from the verified block that it names. */
-  async *transactions(query: TransactionQuery): AsyncGenerator<ListedTransactionJson, void, void> {
-    const { archive } = this.#requester;
-    if (archive === undefined) return yield* this.#listAtAll(query);
-    const isPruned = (await this.#findOldestShared()) > 0;
-    const items = isPruned ? this.#listAt(archive, query) : this.#listAtAll(query);
-    try {
-      yield* this.#takeFromBlocks(items, query);
-    } catch (error) {
-      throw error instanceof ResponseError ? totalFailure('the list is false', [error]) : error;
-    }
-  }
-
-  /** The oldest block that enough orderers have not pruned. */
-  async #findOldestShared(): Promise<number> {
-    const confirmable = await this.#requester.askNumber('oldest', {}, 'high');
-    return confirmable === 0 || (await this.#chain.mayBePruned())
-      ? confirmable
-      : this.#requester.askNumber('oldest');
-  }
-
-  #listAt(orderer: string, query: TransactionQuery) {
-    const { defaultSilenceMs } = this.#requester.ranking;
-    return this.#requester.list(query, new OrdererRanking([orderer], defaultSilenceMs));
-  }
-
-  /** Both ends of the list are fixed first, because orderers differ in the blocks that they have. */
-  async *#listAtAll(query: TransactionQuery) {
-    const requester = this.#requester;
-    const { ranking } = requester;
-    const [first, last] = query.order === 'desc' ? ['latest', 'oldest'] : ['oldest', 'latest'];
-    const resolve = async (name: BlockName): Promise<BlockName> => {
-      if (name === 'oldest') return this.#findOldestShared();
-      return name === 'latest' ? requester.askNumber(name) : name;
-    };
-    const [from, until] = await Promise.all(
-      [query.from ?? first, query.until ?? last].map(resolve),
+/**
+ * Finds a transaction in its block. Nothing proves an earlier stage, so that counts only if enough orderers report one.
+ * An orderer that is alone with such a report is asked again, because it will soon have the block, unless it lies.
+ */
+export async function findTransaction(
+  reader: Reader,
+  id: string,
+): Promise<Found | TransactionJson> {
+  /** By orderer, the place at which it says that the transaction is decided. */
+  const uncertified = new Map<string, unknown>();
+  const attempt = async (turn: OrdererTurn): Promise<Found | TransactionJson> => {
+    const claim = parseClaim<TransactionJson>(await reader.get(turn, `transactions/${id}`));
+    if (claim.status !== 'admitted' && claim.status !== 'decided')
+      return readPlace(reader, turn, id, claim.block);
+    const { index } = Object(claim.block);
+    const isDecided = claim.status === 'decided' && Number.isSafeInteger(index);
+    uncertified.set(
+      turn.source,
+      isDecided ? { number: `${blockNumberOf(claim.block)}`, index } : undefined,
     );
-    const finished = new AbortController();
-    const fixed = { ...query, from, until, signal: anySignal(query.signal, finished.signal) };
-    const lists = ranking.orderers.map((orderer) => this.#listAt(orderer, fixed));
-    try {
-      yield* agreeOnItems(lists, ranking.witnessCount);
-    } finally {
-      finished.abort();
-      query.signal?.throwIfAborted();
-    }
-  }
+    if (uncertified.size < reader.neededCount)
+      throw new UnsettledError('only this orderer knows the transaction, which is not certified');
+    const block = findAgreed(
+      [...uncertified.values()],
+      reader.neededCount,
+    ) as TransactionJson['block'];
+    return block ? { id, status: 'decided', block } : { id, status: 'admitted' };
+  };
+  const answers = await reader.ask(attempt, { isComplete: (all) => all.some(isFound) });
+  return answers.find(isFound) ?? answers.at(-1)!;
+}
 
-  async *#takeFromBlocks(items: AsyncIterable<ListedTransactionJson>, query: TransactionQuery) {
-    const { ranking, retryMs } = this.#requester;
-    let block: StoredBlock | undefined;
-    let lastIndex = 0;
-    const step = query.order === 'desc' ? -1 : 1;
-    for await (const item of items) {
-      const number = blockNumberOf(item?.block);
-      if (block && step * (number - block.number || item.index - lastIndex) <= 0)
-        throw new ResponseError('a transaction is repeated or out of order');
-      lastIndex = item.index;
-      const read: Attempt<StoredBlock> = (orderer, signal) =>
-        this.#chain.readBlock(orderer, number, signal);
-      if (block?.number !== number)
-        block = await hedgedRequest(ranking, read, retryMs, query.signal);
-      const listed = describeListed(this.#chain, block, item, query.decode);
-      if (matchesFilter(listed, query)) yield listed;
-    }
-  }
+export const isFound = (answer: Found | TransactionJson): answer is Found => !('id' in answer);
+
+export async function readTransaction(
+  reader: Reader,
+  id: string,
+  form: Decoding | undefined,
+): Promise<TransactionJson> {
+  const found = await findTransaction(reader, id);
+  if (!isFound(found)) return found;
+  const certified = {
+    id,
+    status: 'certified',
+    block: describePlace(found.block, found.index),
+  } as const;
+  if (form === undefined) return certified;
+  const { index, dataError, ...content } = describeTransaction(found.block, found.index, form);
+  if (dataError === undefined) return { ...certified, ...content };
+  throw createProblemError(422, 'undecodable-data', dataError, { id });
+}
+
+export async function readEnvelope(reader: Reader, id: string): Promise<Uint8Array> {
+  const found = await findTransaction(reader, id);
+  // A copy, because a view would keep the whole block in memory.
+  if (isFound(found)) return new Uint8Array(found.block.envelopes[found.index]!);
+  const detail = `Transaction ${id} is ${found.status}, not certified.`;
+  throw createProblemError(404, 'no-such-transaction', detail, { id });
+}
+
+/** A receipt brings its own configs, and so would verify offline even if a restart has abandoned its block. */
+export async function readReceipt(reader: Reader, turn: OrdererTurn, id: string): Promise<Receipt> {
+  const claim = parseClaim<Receipt>(await reader.get(turn, `transactions/${id}/receipt`));
+  const chain = reader.trustedChain;
+  const { crypto } = chain.trust;
+  const { genesis } = readAnchor(crypto, chain.trust.genesis);
+  const verdict = verifyReceipt(crypto, claim, genesis.bytes);
+  if (!verdict.ok) throw rejectedResponse(verdict.reason, `invalid receipt: ${verdict.why}`);
+  // This holds the block to the anchor, and can also prove one that is older.
+  const block = await chain.verifyBlock(verdict.block, rebuildBlock(claim as Receipt));
+  const configs = await chain.withConfigs(async (known) => known.configs);
+  return makeReceipt(crypto, {
+    channel: genesis.channel,
+    genesisHash: toHex(genesis.hash),
+    blockBytes: block.bytes,
+    index: requireIndex(block, id, verdict),
+    configBlocks: configs
+      .filter((each) => each.block > 0 && each.block < verdict.block)
+      .map(({ bytes }) => bytes),
+  })!;
 }

@@ -204,6 +204,8 @@ type ItemJson = {
 } & {
     readonly problem?: {
         readonly code: RejectionCode | 'schema' | 'idempotency-conflict';
+        /** Only from a client with `trust`: it has read the first transaction of an `identity-conflict`, which has other data. */
+        readonly hasOtherData?: true;
     };
 };
 
@@ -325,14 +327,14 @@ type StreamOptions = {
     readonly until?: number | 'latest';
     readonly transactions?: 'ids' | 'full' | 'none';
     /**
-     * Time without a single byte from an orderer, in ms, after which the next one is used. Default
-     * 40,000. Orderers send a comment every 15 s, so a smaller value than that drops healthy streams.
-     * It also limits the time for a block that another orderer has; that limit doubles when it is hit.
+     * Time without a single byte from an orderer, in ms, after which its stream is closed. Default 40,000. Orderers send a
+     * comment every 15 s, so a smaller value than that drops healthy streams. It is also the time for which an orderer may
+     * keep sending a block that another one has, before that one sends it as well.
      */
     readonly stallMs?: number;
     /**
-     * Time without a response from any orderer, in ms, after which the generator throws. Default
-     * 600,000; until the first response, the `firstRetryMs` of the client.
+     * Time, in ms, for which the orderers are asked again while none sends a block or reports that there is no new one.
+     * Default 600,000; until the first response, the `firstRetryMs` of the client.
      */
     readonly retryMs?: number;
     readonly signal?: AbortSignal;
@@ -734,18 +736,6 @@ type ListedChannel = {
  */
 type BlockNumber = number;
 
-type DataOptions = SubmitOptions & {
-    /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
-    readonly idempotencyKey?: string;
-};
-
-type SubmitOptions = {
-    readonly wait?: TransactionStage;
-    /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
-    readonly timeoutSeconds?: number;
-    readonly signal?: AbortSignal;
-};
-
 /**
  * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
  * returns a valid response. The error of a submission that may be ordered nevertheless has the member
@@ -758,7 +748,8 @@ declare class Client {
     submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
     /**
      * Submits signed envelopes in one request. The results are in the same order. Envelopes that an
-     * orderer refuses go to the next one, as with `submit`.
+     * orderer refuses go to the next one, as with `submit`. With `trust`, an envelope is also a `duplicate` if its creator
+     * has signed the same data with the same nonce before.
      */
     submitList(envelopes: readonly Uint8Array[], options?: SubmitOptions): Promise<readonly ItemJson[]>;
     /**
@@ -789,8 +780,8 @@ declare class Client {
      */
     transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson>;
     /**
-     * Yields the certified transactions that match, by default from the oldest to the newest. With `trust`, enough
-     * orderers must list the same ones. Otherwise a faulty one can forge some, and leave some out.
+     * Yields the certified transactions that match, by default from the oldest to the newest. With `trust`, they are
+     * taken from verified blocks. Otherwise a faulty one can forge some, and leave some out.
      */
     transactions(query?: TransactionQuery): AsyncGenerator<ListedTransactionJson, void, void>;
     envelope(id: string): Promise<Uint8Array>;
@@ -833,8 +824,8 @@ declare class Client {
      */
     isInChain(position: string): Promise<boolean>;
     /**
-     * Proof of orderers that signed contradictory messages, from all orderers that respond. A faulty
-     * one can add false items: check each with `verbatim verify evidence`.
+     * Proof of orderers that signed contradictory messages, from all orderers that respond. With `trust`, each
+     * item is verified. Otherwise a faulty orderer can add false ones: check each with `verbatim verify evidence`.
      */
     evidence(): Promise<Evidence[]>;
     /** With `none` and without `trust`, the orderer does not read the block. */
@@ -859,9 +850,9 @@ declare class Client {
      * Throws an AbandonedBlockError if the chain no longer has the block of the position.
      */
     transactionStream(options?: TransactionStreamOptions): AsyncGenerator<VerifiedTransaction, void, void>;
-    /** What one orderer says about its chain. `header('latest')` is verified. */
+    /** What one orderer says about its chain. It is not verified, even with `trust`; `header('latest')` is. */
     chain(): Promise<ChainJson>;
-    /** What one orderer says about itself and the others. */
+    /** What one orderer says about itself and the others. It is not verified, even with `trust`. */
     cluster(): Promise<ClusterJson>;
 }
 
@@ -878,7 +869,8 @@ type ClientOptions = {
     /**
      * Time, in ms, for which a request is repeated while all orderers are unreachable, restarting or
      * overloaded. Default 30,000. With 0, each orderer is tried once. For a list, the time begins anew whenever
-     * an orderer accepts a part of it.
+     * a part of it is accepted. Two minutes after its end, and after the `timeoutSeconds` of a submission, a request fails
+     * whatever an orderer is still sending.
      */
     readonly retryMs?: number;
     /** The same until an orderer has responded for the first time. Default: `retryMs`. */
@@ -897,9 +889,11 @@ type ClientOptions = {
      */
     readonly onRestart?: ((restart: OperatorRestart) => void) | undefined;
     /**
-     * With `trust`, `transactions` begins with a block that enough orderers have. With this option, the first orderer
-     * makes the list alone once the others have pruned blocks. It can then omit transactions, but not forge any.
+     * Some answers rest on the word of several orderers, such as which block is the `latest`. If too few confirm one, the call
+     * fails. With this option, it calls this function with the reason instead, and returns what it has.
      */
+    readonly onDoubt?: ((why: string) => void) | undefined;
+    /** With `trust`, `oldest` is a block that enough orderers have. With this option, it is that of the first one if that is older. */
     readonly isFirstArchive?: boolean;
 };
 
@@ -911,6 +905,19 @@ type FetchInit = {
     readonly headers?: Readonly<Record<string, string>>;
     readonly body?: Uint8Array;
     readonly signal?: AbortSignal;
+};
+
+type SubmitOptions = {
+    /** Default `certified`. With `trust`, `decided` waits for the certificate too, because nothing else proves a place. */
+    readonly wait?: TransactionStage;
+    /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
+    readonly timeoutSeconds?: number;
+    readonly signal?: AbortSignal;
+};
+
+type DataOptions = SubmitOptions & {
+    /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
+    readonly idempotencyKey?: string;
 };
 
 type ProvenSubmission = Pick<EnvelopeOptions, 'data' | 'idempotencyKey' | 'msp' | 'certificate'> & {
@@ -1030,7 +1037,7 @@ type KeyQuery = {
 };
 
 type TransactionQuery = {
-    /** A fingerprint in hex, or an MSP id. The orderer reads only the blocks of this creator. */
+    /** A fingerprint in hex, or an MSP id. Only the blocks of this creator are read. */
     readonly creator?: string | undefined;
     /** A name of common.HeaderType, such as `MESSAGE`. */
     readonly type?: string | undefined;
@@ -1041,9 +1048,11 @@ type TransactionQuery = {
     /** `desc` begins with the newest transaction. Default: `asc`. */
     readonly order?: 'asc' | 'desc' | undefined;
     /** With it, each transaction has its `data`. In `json`, a number that JavaScript would round is a string. */
-    readonly decode?: 'base64' | 'text' | 'json' | undefined;
+    readonly decode?: Decoding | undefined;
     readonly signal?: AbortSignal;
 };
+
+type Decoding = 'base64' | 'text' | 'json';
 
 /**
  * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions. Only the
@@ -1482,12 +1491,13 @@ export { signerFromKeyPair };
 export type { StreamOptions };
 export type { ChainVerdict, Trust, VerifiedBlock, VerifiedHeader, VerifiedTransaction };
 export { ChainVerifier };
-export type { DataOptions, SubmitOptions };
 export { Client };
 export type { AsyncEnvelopeOptions, DecodedEnvelope, EnvelopeOptions };
 export { createEnvelope, createEnvelopeAsync, decodeEnvelope };
 export type { Credentials };
 export { createFetch };
+export type { DataOptions };
+export type { SubmitOptions };
 export type { HistoryVerdict };
 export type { ClientOptions };
 export type { ProvenSubmission };

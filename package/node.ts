@@ -30,7 +30,6 @@ export type {
   VerifiedTransaction,
 } from '../client/chain-verifier.ts';
 export { ChainVerifier } from '../client/chain-verifier.ts';
-export type { DataOptions, SubmitOptions } from '../client/client.ts';
 export { Client } from '../client/client.ts';
 export type {
   AsyncEnvelopeOptions,
@@ -40,6 +39,8 @@ export type {
 export { createEnvelope, createEnvelopeAsync, decodeEnvelope } from '../client/create-envelope.ts';
 export type { Credentials } from '../client/credentials.ts';
 export { createFetch } from '../client/credentials.ts';
+export type { DataOptions } from '../client/data-submission.ts';
+export type { SubmitOptions } from '../client/envelope-submission.ts';
 export type { HistoryVerdict } from '../client/history-check.ts';
 export type { ClientOptions } from '../client/options.ts';
 export type { ProvenSubmission } from '../client/proven-submission.ts';

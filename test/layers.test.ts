@@ -153,7 +153,15 @@ const layers: Readonly<Record<string, Rule>> = {
   'fabric/grpc/': { imports: [...forFabric, '@grpc/grpc-js', 'lru-cache', 'p-limit'] },
   'fabric/grpc/http2/': { imports: ['base/limits/', 'node:'] },
   'fabric/operations/': { imports: forFabric },
-  'fabric/channels/': { imports: [...forFabric, '@grpc/grpc-js', 'lru-cache'] },
+  'fabric/channels/': {
+    imports: [
+      ...forFabric,
+      'client/light/',
+      'client/system-runtime.ts',
+      '@grpc/grpc-js',
+      'lru-cache',
+    ],
+  },
   'fabric/tls/': { imports: forFabric },
   'fabric/settings/': { imports: [...forFabric, 'yaml'] },
   'fabric/hsm/': { imports: [...forFabric, 'pkcs11js'] },
@@ -251,7 +259,13 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'coordination/import/': { imports: ['coordination/', ...wire, 'base/io/', 'node:'] },
   'coordination/chain/': {
-    imports: [...pureCoordination, 'base/io/', 'client/light/', 'client/http-source.ts', 'node:'],
+    imports: [
+      ...pureCoordination,
+      'base/io/',
+      'client/light/',
+      'client/system-runtime.ts',
+      'node:',
+    ],
     types: ['client/'],
   },
   'coordination/sasl/': { imports: ['node:crypto'] },

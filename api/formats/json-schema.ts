@@ -69,15 +69,3 @@ export function hasTypesOf(schema: Schema, value: unknown): boolean {
     return !inner || hasTypesOf(inner, member);
   });
 }
-
-/** A copy without the members that the schema does not name, at any depth. */
-export function dropUnknown<T>(schema: Schema, value: T): T {
-  if (typeof value !== 'object' || value === null) return value;
-  const variant = (schema['oneOf'] as Schema[] | undefined)?.find((each) => each['properties']);
-  const { items = {}, properties = {} } = (variant ?? schema) as Record<string, Members>;
-  if (Array.isArray(value)) return value.map((item) => dropUnknown(items, item)) as T;
-  const known = Object.entries(value).filter(([name]) => Object.hasOwn(properties, name));
-  return Object.fromEntries(
-    known.map(([name, member]) => [name, dropUnknown(properties[name]!, member)]),
-  ) as T;
-}

@@ -105,7 +105,11 @@ export const transaction = object(
 
 /** Result of one item of a list. `status` is the HTTP status that a single submission would have had. */
 export type ItemJson = ValueOf<typeof item> & {
-  readonly problem?: { readonly code: RejectionCode | 'schema' | 'idempotency-conflict' };
+  readonly problem?: {
+    readonly code: RejectionCode | 'schema' | 'idempotency-conflict';
+    /** Only from a client with `trust`: it has read the first transaction of an `identity-conflict`, which has other data. */
+    readonly hasOtherData?: true;
+  };
 };
 export const item = object(
   {

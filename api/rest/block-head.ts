@@ -1,18 +1,15 @@
 /** What the API says about a block apart from its transactions. The block's record suffices for it. */
 
 import type { BlockRecord } from '../../ledger/block-record.ts';
-import {
-  type Certificate,
-  parseCertificate,
-  parseConsenterMetadata,
-} from '../../ledger/certificate.ts';
+import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { empty, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockNumber, Place } from '../../ledger/types.ts';
-import type { BlockJson, CertificateJson, HeaderJson, PlaceJson } from '../formats/json-types.ts';
+import { describeHeader } from '../formats/header-json.ts';
+import type { BlockJson, HeaderJson, PlaceJson } from '../formats/json-types.ts';
 import type { BlockSummary } from '../port.ts';
-import { base64, formatTime, hex } from './text.ts';
+import { formatTime, hex } from './text.ts';
 
 export type BlockHead = {
   readonly number: BlockNumber;
@@ -38,18 +35,7 @@ export function toBlockHead(
   const certificate = parseCertificate(metadata);
   if (certificate === undefined) return undefined;
   const { lastConfig } = certificate;
-  const agreed = parseConsenterMetadata(certificate.consenterMetadata);
-  const json: HeaderJson = {
-    number: String(number),
-    hash,
-    previousHash: hex(header.previousHash),
-    dataHash: hex(header.dataHash),
-    time: agreed ? formatTime(agreed.timeMs) : null,
-    sequence: agreed ? String(agreed.sequence) : null,
-    kind: lastConfig === number ? 'config' : 'transactions',
-    writers,
-    certificate: certificateJson(certificate),
-  };
+  const json = describeHeader(header, hash, certificate, writers);
   const etagPrefix = `${hash.slice(0, 16)}.${hex(sha256(...metadata)).slice(0, 16)}`;
   return { number, lastConfig, header: json, count, size, etagPrefix };
 }
@@ -84,16 +70,4 @@ export function blockText(head: BlockHead, transactions?: BlockJson['transaction
   const { certificate, ...header } = head.header;
   const sizes = { bytes: String(head.size), count: head.count };
   return JSON.stringify({ ...header, ...sizes, transactions, certificate });
-}
-
-function certificateJson(certificate: Certificate): CertificateJson {
-  return {
-    lastConfig: String(certificate.lastConfig),
-    metadataValue: base64(certificate.value),
-    signatures: certificate.signatures.map(({ consenter, identifierHeader, signature }) => ({
-      consenter,
-      identifierHeader: base64(identifierHeader),
-      signature: base64(signature),
-    })),
-  };
 }

@@ -165,7 +165,7 @@ class KeyedSubmission {
   }
 
   async #compareOrdered(
-    { id, place }: Extract<SignedForClient, { kind: 'ordered' }>,
+    { id, place, hasRivals }: Extract<SignedForClient, { kind: 'ordered' }>,
     data: Uint8Array,
   ): Promise<Outcome> {
     if (place.index === unknownIndex)
@@ -179,7 +179,7 @@ class KeyedSubmission {
     }
     return hasData(block.envelopes[place.index] as Uint8Array, data)
       ? { kind: 'admitted', id, duplicate: true, status: 'certified', place }
-      : conflictProblem(id, { block: placeIn(block.head, place.index) });
+      : conflictProblem(id, { block: placeIn(block.head, place.index) }, hasRivals);
   }
 
   /** Waits for the certificate of a decided block: only then can it be read. */
@@ -209,7 +209,18 @@ function hasData(envelope: Uint8Array, data: Uint8Array): boolean {
   return headers !== undefined && equalBytes(headers.data, data);
 }
 
-function conflictProblem(id: string, extensions: Problem['extensions'] = {}): Problem {
+function conflictProblem(
+  id: string,
+  extensions: Problem['extensions'] = {},
+  hasRivals = false,
+): Problem {
   const detail = `Transaction ${id} was submitted with this key, and has other data.`;
-  return problem('idempotency-conflict', detail, { id, ...extensions });
+  if (!hasRivals) return problem('idempotency-conflict', detail, { id, ...extensions });
+  const rival =
+    'Another orderer got the key at the same time, so this data may be in a later transaction.';
+  return problem('idempotency-conflict', `${detail} ${rival}`, {
+    id,
+    ...extensions,
+    outcome: 'unknown',
+  });
 }

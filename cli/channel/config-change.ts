@@ -83,6 +83,8 @@ async function submitChange(access: ChannelAccess, createChange: CreateChange): 
     const client = new Client({
       orderers: chain.urls,
       trust: { crypto: nodeCrypto, genesis: trustedBytes(chain.root) },
+      // Only a certified result counts here.
+      onDoubt: () => {},
     });
     try {
       const { block, status } = await client.submit(envelope);

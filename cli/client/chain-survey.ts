@@ -10,7 +10,7 @@ import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';
-import { httpSource, systemRuntime } from '../../client/http-source.ts';
+import { httpSource } from '../../client/http-source.ts';
 import {
   configsUpTo,
   descendsFrom,
@@ -19,11 +19,13 @@ import {
   type VerifiedConfig,
 } from '../../client/light/configs.ts';
 import { LightClient } from '../../client/light/light-client.ts';
+import { type Round, Scheduler, type Turn } from '../../client/light/scheduler.ts';
 import { type Source, VerificationError } from '../../client/light/source.ts';
-import { SourcePicker } from '../../client/light/source-picker.ts';
 import { patienceMs, type Survey } from '../../client/light/survey.ts';
 import { countOrderers, witnessesAmong } from '../../client/light/witnesses.ts';
+import { findAgreed } from '../../client/rejections.ts';
 import { isRejection } from '../../client/request.ts';
+import { systemRuntime } from '../../client/system-runtime.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { commonReason } from '../../ledger/verify/rejection.ts';
 import { fetchJson, requestTimeoutMs } from '../network/health.ts';
@@ -50,23 +52,29 @@ export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig>
   const localHash = local && toHex(configsUpTo(local)[0]!.hash);
   const distinct = [...new Set(urls)];
   const needed = witnessesAmong(distinct.length);
-  const reported: string[] = [];
-  const findAgreed = (count: number) =>
-    reported.find((hash) => reported.filter((other) => other === hash).length >= count);
   // Without a block 0 on this machine, a liar would choose it if the others are too late.
   const timeoutMs = local ? requestTimeoutMs : patienceMs;
-  const ask = async (url: string): Promise<string> => {
-    const { genesis } = await fetchJson(`${url}/v1/chain`, chainSchema, timeoutMs);
-    reported.push(genesis);
-    const expected = localHash ?? findAgreed(needed);
-    if (expected !== undefined && genesis === expected) return genesis;
-    throw new VerificationError('block 0 is not confirmed');
+  const findExpected = ({ answers }: Round<string, string>) => {
+    const reported = [...answers.values()];
+    return local ? reported.find((each) => each === localHash) : findAgreed(reported, needed);
   };
-  const hash = await Promise.any(distinct.map(ask)).catch((error) => {
-    // A listed writer needs no token. If correct orderers refuse to let it read, the only one that answers may be a liar.
-    if (reported.length === 0 || error.errors.filter(isAccessDenied).length >= needed) throw error;
-    return findAgreed(local ? needed : reported.length);
+  const round = await new Scheduler<string>(systemRuntime).ask<string>({
+    sources: distinct,
+    width: distinct.length,
+    attempt: async ({ source }) =>
+      (await fetchJson(`${source}/v1/chain`, chainSchema, timeoutMs)).genesis,
+    judge: (round) => (findExpected(round) === undefined ? Infinity : 0),
   });
+  const [reported, errors] = [[...round.answers.values()], [...round.errors.values()]];
+  // A listed writer needs no token. If correct orderers refuse to let it read, the only one that answers may be a liar.
+  const isClosed = reported.length === 0 || errors.filter(isAccessDenied).length >= needed;
+  if (findExpected(round) === undefined && isClosed)
+    throw new AggregateError(
+      distinct.map(
+        (url) => round.errors.get(url) ?? new VerificationError('block 0 is not confirmed'),
+      ),
+    );
+  const hash = findExpected(round) ?? findAgreed(reported, local ? needed : reported.length);
   if (typeof hash !== 'string')
     throw new Failure(
       'unverified',
@@ -95,14 +103,17 @@ export const isAccessDenied = (error: unknown): boolean =>
   isRejection(error) && [401, 403].includes(error.problem.status);
 
 export async function fetchRoot(urls: readonly string[], hash: string): Promise<VerifiedConfig> {
-  const read = async (url: string, signal: AbortSignal): Promise<VerifiedConfig> => {
+  const read = async ({ source: url, signal }: Turn<string>): Promise<VerifiedConfig> => {
     const bytes = await readBlock(httpSource(url), 0, signal);
     const root = attempt(() => rootOf(nodeCrypto, bytes));
     if (root?.block === 0 && toHex(root.hash) === hash) return root;
     throw new VerificationError(`block 0 at ${url} does not match its header, or the hash ${hash}`);
   };
-  const result = await new SourcePicker<string>(systemRuntime).ask(urls, read);
-  return result instanceof Map ? throwFailure(new AggregateError(result.values())) : result.value;
+  const { answers, errors } = await new Scheduler<string>(systemRuntime).ask({
+    sources: urls,
+    attempt: read,
+  });
+  return answers.values().next().value ?? throwFailure(new AggregateError(errors.values()));
 }
 
 /** A command reads the config many times, and verifies each once. */

@@ -7,8 +7,8 @@ import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { AbandonedBlockError } from '../../client/abandoned-blocks.ts';
 import { Client } from '../../client/client.ts';
+import { confirmProblem } from '../../client/rejections.ts';
 import {
-  groupProblems,
   hasUnknownOutcome,
   isRejection,
   isRejectionStatus,
@@ -111,6 +111,14 @@ export function parseUrl(text: string): string {
 export const findDefaultGenesis = (): Uint8Array | undefined =>
   channelInUrls() === undefined ? findLocalGenesis() : undefined;
 
+const printedDoubts = new Set<string>();
+
+/** A command must work while too few orderers are left to confirm its result, and says that once. */
+function warnOnce(why: string): void {
+  if (!printedDoubts.has(why)) console.error(`The result is not proved: ${why}.`);
+  printedDoubts.add(why);
+}
+
 /** Creates a client, which verifies if it has a block 0. It fails at once if no orderer is running, but waits for orderers that restart later. */
 export function createClient(
   urls: readonly string[],
@@ -122,6 +130,7 @@ export function createClient(
     isFirstArchive,
     firstRetryMs: 0,
     onRestart: printRestart,
+    onDoubt: warnOnce,
     ...(genesis && { trust: { crypto: nodeCrypto, genesis } }),
   });
 }
@@ -167,8 +176,11 @@ export function requestFailure(error: unknown): unknown {
 export function findProblem(error: unknown): ProblemError | undefined {
   const errors: unknown[] = error instanceof AggregateError ? error.errors : [error];
   const problems = errors.filter((each) => each instanceof ProblemError);
-  const [common] = groupProblems(problems);
-  if (common !== undefined && 2 * common.length >= errors.length) return common[0];
+  const common = confirmProblem(
+    problems.map(({ problem }) => problem),
+    Math.max(1, Math.ceil(errors.length / 2)),
+  );
+  if (common !== undefined) return new ProblemError(common);
   return problems.find(({ problem }) => !isRejectionStatus(problem.status));
 }
 

@@ -8,11 +8,12 @@ import {
   findLocalRoot,
   findRoot,
   hasEnoughUrls,
+  isAccessDenied,
   surveyChain,
   warnUnconfirmed,
   widenSurvey,
 } from './chain-survey.ts';
-import { createClient, findDefaultGenesis, ordererUrls } from './connection.ts';
+import { createClient, findDefaultGenesis, findProblem, ordererUrls } from './connection.ts';
 import { urlsOf } from './responders.ts';
 
 /** A firewall that drops the requests to the other members delays each command by this time. */
@@ -79,6 +80,26 @@ export async function openSubmittingClient(): Promise<Client> {
     if (!(error instanceof AggregateError)) throw error;
   });
   return createClient(urls, found?.genesis);
+}
+
+const widerClients = new WeakMap<Client, Promise<Client | undefined>>();
+
+/** For a submitting client: one that also asks the other members, if the given orderers are too few. */
+export function findWiderClient(client: Client): Promise<Client | undefined> {
+  const open = async () => {
+    const given = ordererUrls();
+    const { genesis, isTrusted } = await findGenesis(given);
+    const urls = isTrusted ? (await findOrderers(given, genesis, memberTimeoutMs)).urls : given;
+    return urls.length > given.length ? createClient(urls, genesis) : undefined;
+  };
+  // A listed writer may lack the right to read. Its client has then proved no block, and has said so.
+  const isClosed = (error: unknown) => isAccessDenied(findProblem(error));
+  const wider =
+    widerClients.get(client) ??
+    open().catch((error) => (isClosed(error) ? undefined : Promise.reject(error)));
+  widerClients.set(client, wider);
+  wider.catch(() => widerClients.delete(client));
+  return wider;
 }
 
 async function findGenesis(urls: readonly string[]) {

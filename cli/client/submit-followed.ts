@@ -6,8 +6,8 @@ import { accessSync, constants, existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { exitCodes, Failure } from '../../base/failure.ts';
 import type { Client } from '../../client/client.ts';
+import { retryPauseMs } from '../../client/reader.ts';
 import { isRejectionStatus } from '../../client/request.ts';
-import { retryPauseMs } from '../../client/retry-pause.ts';
 import { describeInput, type Input, type SignData } from './envelopes.ts';
 import { FollowedFile, type Line, pollMs } from './followed-file.ts';
 import {
@@ -119,9 +119,14 @@ function requireFinal(input: Input, { status, block, problem }: Result, settings
       'rejected',
       `The chain has other data for ${where} under this key, so ${settings.position} was lost or belongs to another file. Restore it, or submit the whole file with a new --idempotency-key and a new --position.`,
     );
-  // A problem with a block concerns a line of an earlier run, which is in that block and cannot be compared.
-  const isOrdered = problem === undefined ? status === 200 : block !== undefined;
-  if (isOrdered || problem?.code === 'too-large' || problem?.code === 'pruned') return;
+  // An unknown outcome with a block concerns a line of an earlier run, which is in that block and cannot be compared.
+  const isOrdered =
+    problem === undefined ? status === 200 : problem.outcome === 'unknown' && block !== undefined;
+  if (
+    isOrdered ||
+    (isRejectionStatus(status) && ['too-large', 'pruned'].includes(problem?.code ?? ''))
+  )
+    return;
   const cause = problem ? `${problem.detail} (${problem.code})` : 'It is not certified in time.';
   const kind = problem && isRejectionStatus(status) ? 'rejected' : 'timeout';
   throw new Failure(kind, `The submission stopped at ${where}. ${cause}`);

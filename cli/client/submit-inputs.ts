@@ -10,10 +10,10 @@ import type { Client } from '../../client/client.ts';
 import { hasUnknownOutcome } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
-import { findProblem, ordererUrls, requestFailure } from './connection.ts';
+import { findProblem, requestFailure } from './connection.ts';
 import { describeInput, groupEnvelopes, type Input, type SignData } from './envelopes.ts';
-import { openClient } from './readers.ts';
-import { nonceOf, type Result, ResultCheck } from './repeated-inputs.ts';
+import { findWiderClient } from './readers.ts';
+import { nonceOf, type Result, resolveRepeat } from './repeated-inputs.ts';
 
 export type SubmitSettings = {
   readonly wait: TransactionStage;
@@ -42,24 +42,20 @@ export async function* submitInputs(
       yield { input, envelope: signData(input.data, nonce) };
     }
   }
-  const places = new ResultCheck(client);
-  // A restore may have abandoned the blocks of an earlier run, so they are read like any others.
-  let reader: Client | undefined;
-  const repeats = new ResultCheck({
-    async blockBytes(name) {
-      reader ??= await openClient();
-      return reader.blockBytes(name);
-    },
-  });
-  const needsBlock = settings.wait === 'certified' && new Set(ordererUrls()).size === 1;
   for await (const group of groupEnvelopes(signAll(), { isEager: settings.lines === true })) {
-    const results = await submitGroup(client, group, settings).catch((error) => {
+    const submit = async () => {
+      const envelopes = group.map(({ envelope }) => envelope);
+      const results = await submitGroup(client, envelopes, settings);
+      const isRepeat = results.some(({ duplicate, problem }) => duplicate || problem?.hasOtherData);
+      // A restore may have abandoned the blocks of an earlier run, which too few orderers cannot show.
+      const wider = isRepeat && key !== undefined && (await findWiderClient(client));
+      return wider ? submitGroup(wider, envelopes, settings) : results;
+    };
+    const results = await submit().catch((error) => {
       throw submissionFailure(error, group, settings);
     });
-    for (const [at, { input }] of group.entries()) {
-      const result = needsBlock ? await places.verifyPlace(results[at]!, input.data) : results[at]!;
-      yield [input, key === undefined ? result : await repeats.resolve(result, input.data)];
-    }
+    for (const [at, { input }] of group.entries())
+      yield [input, key === undefined ? results[at]! : resolveRepeat(results[at]!)];
   }
 }
 
@@ -69,7 +65,7 @@ export async function* submitInputs(
  */
 async function submitGroup(
   client: Client,
-  group: readonly SignedInput[],
+  group: readonly Uint8Array[],
   settings: SubmitSettings,
 ): Promise<readonly Result[]> {
   const deadlineMs = performance.now() + 1000 * settings.timeout;
@@ -90,10 +86,9 @@ async function submitGroup(
 /** A single envelope is submitted on its own, because its result then has the hash and the time of its block. */
 async function send(
   client: Client,
-  group: readonly SignedInput[],
+  envelopes: readonly Uint8Array[],
   { wait, timeout: timeoutSeconds, lines, idempotencyKey }: SubmitSettings,
 ): Promise<readonly Result[]> {
-  const envelopes = group.map(({ envelope }) => envelope);
   if (envelopes.length > 1) return client.submitList(envelopes, { wait, timeoutSeconds });
   try {
     const { status, ...answer } = await client.submit(envelopes[0]!, { wait, timeoutSeconds });
@@ -112,9 +107,9 @@ async function send(
 function rejectionOf(error: unknown): Result | undefined {
   const problem = hasUnknownOutcome(error) ? undefined : findProblem(error)?.problem;
   if (problem === undefined) return undefined;
-  const { status, code, detail, id, block } = problem;
+  const { status, code, detail, id, block, hasOtherData } = problem;
   if (id === undefined && code !== 'too-large') return undefined;
-  return { status, id, block, problem: { code, detail } } as Result;
+  return { status, id, block, problem: { code, detail, hasOtherData } } as Result;
 }
 
 function submissionFailure(

@@ -8,7 +8,9 @@ import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
+import { type Round, Scheduler } from '../../client/light/scheduler.ts';
 import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts';
+import { systemRuntime } from '../../client/system-runtime.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
@@ -294,20 +296,22 @@ async function askOthers<T>(
   id: number,
   ask: (other: number) => Promise<T>,
 ): Promise<T[]> {
-  const requests = network.orderers.filter((other) => other !== id).map(ask);
-  const answers: T[] = [];
-  await new Promise((resolve) => {
-    const collect = async (request: Promise<T>): Promise<void> => {
-      const answer = await request;
-      answers.push(answer);
-      const same = answers.filter((each) => isDeepStrictEqual(each, answer));
-      if (same.length === witnessesAmong(network.orderers.length))
-        setTimeout(resolve, lateAnswerMs).unref();
-    };
-    void Promise.allSettled(requests.map(collect)).then(resolve);
+  const sources = network.orderers.filter((other) => other !== id);
+  const judge = ({ answers, grace }: Round<number, T>): number => {
+    const all = [...answers.values()];
+    const countSame = (answer: T) => all.filter((each) => isDeepStrictEqual(each, answer)).length;
+    const isAgreed = all.some(
+      (answer) => countSame(answer) >= witnessesAmong(network.orderers.length),
+    );
+    return isAgreed ? grace(lateAnswerMs) : Infinity;
+  };
+  const question = { sources, width: sources.length, judge };
+  const { answers, errors } = await new Scheduler<number>(systemRuntime).ask({
+    ...question,
+    attempt: ({ source }) => ask(source),
   });
-  if (answers.length === 0) await requests[0];
-  return [...answers];
+  if (answers.size === 0 && sources.length > 0) throw errors.get(sources[0]!);
+  return [...answers.values()];
 }
 
 function openChannel(

@@ -13,7 +13,7 @@ import type { Check } from '../../api/port.ts';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { formatAddress } from '../../base/text.ts';
-import { responseMsMax } from '../../client/light/source-picker.ts';
+import { responseMsMax } from '../../client/light/scheduler.ts';
 import { restoreCertificate } from '../../fabric/channels/peer-signature.ts';
 import type { RestartState } from '../../fabric/channels/restart-steps.ts';
 import type { ScrubStart } from '../../fabric/participation/scrub-requests.ts';

@@ -1,13 +1,37 @@
 /** Proves blocks without any signature: each header has the hash of the one before it, and a later one is trusted. */
-import { toHex } from '../../base/text.ts';
+
+import { fromHex, toHex } from '../../base/text.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import type { BlockHeader } from '../../ledger/types.ts';
 import { findConfigRow, type VerifiedConfig } from '../../ledger/verify/anchor.ts';
 import { type Source, VerificationError } from './source.ts';
 
 /** The links are followed backwards in pages of this size, so a liar wastes at most one. */
 const pageBlocks = 256;
 
+/**
+ * `hash`: the trusted hash of the last of these headers. Returns the hashes that follow from it, in the order of the
+ * headers. Those up to the last broken link are missing, so the result is as long as the list only if all are proved.
+ */
+export function followLinks(
+  { sha256 }: Pick<Crypto, 'sha256'>,
+  headers: readonly (BlockHeader | undefined)[],
+  hash: Uint8Array,
+): Uint8Array[] {
+  const proved: Uint8Array[] = [];
+  let expected = hash;
+  for (const header of headers.toReversed()) {
+    const own = header && headerHash(sha256, header);
+    if (own === undefined || !equalBytes(own, expected)) break;
+    proved.push(own);
+    expected = header!.previousHash;
+  }
+  return proved.reverse();
+}
+
+/** Proves the blocks before an anchor. */
 export class HashLinks {
   readonly #crypto: Crypto;
   readonly #configs: readonly VerifiedConfig[];
@@ -49,20 +73,28 @@ export class HashLinks {
     last: number,
     signal: AbortSignal,
   ) {
-    const hashes = new Map<number, string>();
-    const broken = new VerificationError(`no hash links lead from block ${first} to the anchor`);
-    for (let next = first; next <= last; ) {
+    const headers: (BlockHeader | undefined)[] = [];
+    const count = last + 1 - first;
+    for (let length = -1; length < headers.length && headers.length < count; ) {
       signal.throwIfAborted();
-      const blocks = await source.blocks(next, last + 1 - next, signal);
-      if (blocks.length === 0) throw broken;
-      for (const bytes of blocks.slice(0, last + 1 - next)) {
-        const header = parseBlockHeader(bytes);
-        if (header?.number !== next) throw broken;
-        if (next > first && toHex(header.previousHash) !== hashes.get(next - 1)) throw broken;
-        hashes.set(next++, toHex(headerHash(this.#crypto.sha256, header)));
-      }
+      length = headers.length;
+      // Copies, because a view would keep its whole block in memory.
+      for (const bytes of (await source.blocks(first + length, count - length, signal)).slice(
+        0,
+        count - length,
+      ))
+        headers.push(copyOf(parseBlockHeader(bytes)));
     }
-    if (hashes.get(last) !== this.#marks.get(last)) throw broken;
-    return hashes;
+    const hashes = followLinks(this.#crypto, headers, fromHex(this.#marks.get(last)!)!);
+    if (hashes.length < count)
+      throw new VerificationError(`no hash links lead from block ${first} to the anchor`);
+    return new Map(hashes.map((hash, row) => [first + row, toHex(hash)]));
   }
 }
+
+const copyOf = (header: BlockHeader | undefined): BlockHeader | undefined =>
+  header && {
+    ...header,
+    previousHash: Uint8Array.from(header.previousHash),
+    dataHash: Uint8Array.from(header.dataHash),
+  };

@@ -24,8 +24,8 @@ import {
   type VerifiedConfig,
 } from './configs.ts';
 import { HashLinks } from './hash-links.ts';
-import { isPruned, type Source, VerificationError } from './source.ts';
-import { allFailed, Requests, SourcePicker } from './source-picker.ts';
+import { type Round, Scheduler, type Turn } from './scheduler.ts';
+import { allFailed, isPruned, type Source, VerificationError } from './source.ts';
 import { type Purpose, patienceMs, type Survey, type SurveyOptions, Surveyor } from './survey.ts';
 import { areEnough, countOrderers, isOwnAddress } from './witnesses.ts';
 
@@ -40,7 +40,7 @@ const retryPausesMs = [50, 200, 750, 2_000];
 const rangeBlocksMax = 1_000;
 
 export class LightClient<S extends Source = Source> {
-  readonly picker: SourcePicker<S>;
+  readonly scheduler: Scheduler<S>;
   /** The last invalid block of each source that has sent one. */
   readonly faults = new Map<S, VerificationError>();
   readonly #options: SurveyOptions<S>;
@@ -53,12 +53,11 @@ export class LightClient<S extends Source = Source> {
     this.#surveyor = new Surveyor(options);
     this.#anchored = configsUpTo(options.root);
     this.#links = new HashLinks(options.crypto, this.#anchored);
-    this.picker = new SourcePicker(options.runtime);
+    this.scheduler = new Scheduler(options.runtime);
   }
 
   /** As `survey`, but throws a VerificationError if a doubt remains. */
   async current(signal?: AbortSignal): Promise<Survey<S>> {
-    const { runtime } = this.#options;
     for (let round = 0; ; round++) {
       const survey = await this.survey(signal);
       const { doubt, answers, config } = survey;
@@ -66,7 +65,7 @@ export class LightClient<S extends Source = Source> {
       const pauseMs = retryPausesMs[round];
       const isAnyBehind = answers.some((each) => each.config.history !== config.history);
       if (pauseMs === undefined || !isAnyBehind) throw new VerificationError(doubt);
-      await new Promise<void>((resolve) => runtime.after(pauseMs, resolve));
+      await this.scheduler.pause(pauseMs, signal);
     }
   }
 
@@ -81,10 +80,17 @@ export class LightClient<S extends Source = Source> {
     // All sources together may be liars with former keys.
     const countMin = survey.config.faultModel.b + 1;
     return this.#askWitnesses(survey, number, countMin, signal).catch(async () => {
-      const follow = (source: S, signal: AbortSignal) => this.#links.hashAt(source, number, signal);
-      const result = await this.picker.ask(this.#options.sources, follow, signal);
-      if (!(result instanceof Map)) return result.value;
-      return this.#fail(survey, `block ${number} is older than the anchor, and not proved`, result);
+      const { answers, errors } = await this.scheduler.ask({
+        sources: this.#options.sources,
+        attempt: (turn) => this.#links.hashAt(turn.source, number, turn.signal),
+        isBulk: true,
+        signal,
+      });
+      const [hash] = answers.values();
+      return (
+        hash ??
+        this.#fail(survey, `block ${number} is older than the anchor, and not proved`, errors)
+      );
     });
   }
 
@@ -95,33 +101,22 @@ export class LightClient<S extends Source = Source> {
     signal: AbortSignal | undefined,
   ): Promise<string> {
     const { crypto, runtime, sources } = this.#options;
-    const requests = new Requests(runtime, signal);
-    const hashes = new Map<S, string>();
-    const errors = new Map<S, unknown>();
     const completed = { ...survey, answers: [...survey.answers] };
+    const attempt = async ({ source, signal }: Turn<S>): Promise<string> => {
+      // A liar can end each survey before a distant orderer answers, and then refuse to be a witness.
+      if (survey.failures.has(source))
+        completed.answers.push(await this.#surveyor.askLate(survey, source, signal));
+      // On a slow link, a large block would not arrive from all witnesses in time.
+      return source.hashOf?.(number, signal) ?? readHash(crypto, source, number, signal);
+    };
     let agreed: string | undefined;
-    for (const source of sources) {
-      const read = async (signal: AbortSignal): Promise<string> => {
-        // A liar can end each survey before a distant orderer answers, and then refuse to be a witness.
-        if (survey.failures.has(source))
-          completed.answers.push(await this.#surveyor.askLate(survey, source, signal));
-        // On a slow link, a large block would not arrive from all witnesses in time.
-        return source.hashOf?.(number, signal) ?? readHash(crypto, source, number, signal);
-      };
-      const onHash = (hash: string): void => {
-        hashes.set(source, hash);
-        if (this.#areWitnesses(completed, (each) => hashes.get(each) === hash, countMin))
-          agreed ??= hash;
-      };
-      const onError = (error: unknown) => errors.set(source, error);
-      requests.start(read, onHash, onError);
-    }
-    try {
-      const endMs = runtime.now() + patienceMs;
-      while (agreed === undefined && requests.isPending && (await requests.waitUntil(endMs)));
-    } finally {
-      requests.close();
-    }
+    const judge = ({ answers, grace }: Round<S, string>): number => {
+      agreed = [...answers.values()].find((hash) =>
+        this.#areWitnesses(completed, (each) => answers.get(each) === hash, countMin),
+      );
+      return agreed === undefined ? grace(patienceMs) : 0;
+    };
+    const { errors } = await new Scheduler<S>(runtime).ask({ sources, attempt, judge, signal });
     return agreed ?? this.#fail(completed, `too few orderers confirm block ${number}`, errors);
   }
 
@@ -148,21 +143,21 @@ export class LightClient<S extends Source = Source> {
     };
     while (head.height < survey.height) {
       const before = head;
-      const read = (source: S, signal: AbortSignal) =>
+      const attempt = ({ source, signal }: Turn<S>) =>
         this.#readRange(survey, source, before, configs, signal).catch((error) => {
           if (error instanceof VerificationError) this.faults.set(source, error);
           throw error;
         });
-      let result = await this.picker.ask(answered, read, signal);
-      if (result instanceof Map) {
-        const errors = result;
-        // The only orderer that keeps all blocks may be too distant for the survey.
-        result = await this.picker.ask([...survey.failures.keys()], read, signal);
-        if (result instanceof Map)
-          this.#fail(survey, `no orderer sends block ${head.height}`, errors);
-      }
-      yield* result.value;
-      head = result.value.at(-1)!.head;
+      const ask = (sources: readonly S[]) =>
+        this.scheduler.ask({ sources, attempt, isBulk: true, signal });
+      const { answers, errors } = await ask(answered);
+      // The only orderer that keeps all blocks may be too distant for the survey.
+      const [blocks] = (
+        answers.size > 0 ? answers : (await ask([...survey.failures.keys()])).answers
+      ).values();
+      if (blocks === undefined) this.#fail(survey, `no orderer sends block ${head.height}`, errors);
+      yield* blocks;
+      head = blocks.at(-1)!.head;
     }
   }
 

@@ -1,6 +1,6 @@
 /** What the light client is given. It has no I/O, clock or randomness of its own, so a simulation can repeat a run. */
 import type { Claim } from '../../ledger/claim.ts';
-import type { Reason } from '../../ledger/verify/rejection.ts';
+import { commonReason, type Reason } from '../../ledger/verify/rejection.ts';
 
 /** An address at which an orderer may answer. Nothing that it returns is trusted, but all has the stated types. */
 export interface Source {
@@ -22,15 +22,6 @@ export interface Source {
   hashOf?(number: number, signal: AbortSignal): Promise<string>;
 }
 
-export interface Runtime {
-  /** In ms. It never goes back. */
-  now(): number;
-  /** Returns the function that cancels the timer. */
-  after(ms: number, onTime: () => void): () => void;
-  /** 32 bytes that no orderer can predict, in hex. */
-  nonce(): string;
-}
-
 /** What a source has sent is false, or too few orderers confirm it. */
 export class VerificationError extends Error {
   override readonly name = 'VerificationError';
@@ -48,3 +39,14 @@ export function requireValid<T extends object>(result: T | string): T {
 }
 
 export const isPruned = (error: unknown): boolean => Object(error).code === 'pruned';
+
+export function allFailed(what: string, errors: ReadonlyMap<Source, unknown>): AggregateError {
+  const causes = [...errors].map(([{ url }, error]) => `${url}: ${(error as Error).message}`);
+  return aggregate([...errors.values()], [what, ...causes].join('; '));
+}
+
+/** It has a `reason` if a verifier has rejected an answer. */
+export function aggregate(errors: readonly unknown[], message: string): AggregateError {
+  const reason = commonReason(errors);
+  return Object.assign(new AggregateError(errors, message), reason && { reason });
+}

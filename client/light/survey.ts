@@ -15,8 +15,8 @@ import {
   readLastConfig,
   type VerifiedConfig,
 } from './configs.ts';
-import { type Runtime, type Source, VerificationError } from './source.ts';
-import { allFailed, noResponse, Requests, responseMsMax } from './source-picker.ts';
+import { type Round, type Runtime, Scheduler, type Turn } from './scheduler.ts';
+import { allFailed, type Source, VerificationError } from './source.ts';
 import {
   type Answer,
   judge,
@@ -87,54 +87,41 @@ export class Surveyor<S extends Source> {
 
   async survey(purpose: Purpose, signal: AbortSignal | undefined): Promise<Survey<S>> {
     const { sources, runtime } = this.#options;
-    const requests = new Requests(runtime, signal);
-    const answers: Answer<S>[] = [];
-    const failures = new Map<S, unknown>(sources.map((source) => [source, noResponse()]));
     const shown = new Map<S, VerifiedConfig>();
-    const startMs = runtime.now();
-    let progressMs = startMs;
-    for (const source of sources) {
+    // A liar with former keys can make up configs without end, so these do not move the deadline of the scheduler.
+    let shownMs = runtime.now();
+    const attempt = async ({ source, signal }: Turn<S>): Promise<Answer<S>> => {
       const onConfig: OnConfig = (config) => {
         shown.set(source, config);
-        progressMs = runtime.now();
+        shownMs = runtime.now();
       };
-      const onAnswer = (answer: Answer<S>): void => {
-        answers.push(answer);
-        failures.delete(source);
-        onConfig(answer.config);
-      };
-      const onError = (error: unknown) => failures.set(source, error);
-      requests.start((signal) => this.#ask(source, onConfig, signal), onAnswer, onError);
-    }
+      const answer = await this.#ask(source, onConfig, signal);
+      onConfig(answer.config);
+      return answer;
+    };
 
     const waits = waitsMs[purpose];
     let verdict: Verdict | undefined;
-    let witnessedEndMs = Number.POSITIVE_INFINITY;
-    const findEndMs = (): number => {
-      if (verdict === undefined || verdict.doubt !== undefined) {
-        const isUsable = verdict?.undisputed !== undefined && 2 * answers.length >= sources.length;
-        const latestMs = startMs + responseMsMax;
-        if (isUsable) return Math.min(latestMs, progressMs + waits.undisputed);
-        // One of the pending sources is correct, and its configs may be under way on a slow link.
-        if (requests.pendingCount >= witnessesAmong(sources.length)) return latestMs;
-        return Math.min(latestMs, progressMs + patienceMs);
-      }
-      // Progress does not prolong this wait, because a liar may be able to make up configs without end.
-      const waitMs = verdict.isFinal ? waits.final : waits.witnessed;
-      witnessedEndMs = Math.min(witnessedEndMs, runtime.now() + waitMs);
-      return witnessedEndMs;
+    const findEndMs = ({ answers, pendingCount, grace }: Round<S, Answer<S>>): number => {
+      if (answers.size > 0)
+        verdict = judge([...answers.values()], [...shown.values()], this.#known, sources.length);
+      if (verdict !== undefined && verdict.doubt === undefined)
+        return grace(verdict.isFinal ? waits.final : waits.witnessed);
+      const isUsable = verdict?.undisputed !== undefined && 2 * answers.size >= sources.length;
+      if (isUsable) return shownMs + waits.undisputed;
+      // One of the pending sources is correct, and its configs may be under way on a slow link.
+      return pendingCount >= witnessesAmong(sources.length) ? Infinity : shownMs + patienceMs;
     };
-    try {
-      while (requests.isPending && findEndMs() > runtime.now()) {
-        await requests.waitUntil(findEndMs());
-        if (answers.length > 0)
-          verdict = judge(answers, [...shown.values()], this.#known, sources.length);
-      }
-    } finally {
-      requests.close();
-      this.#configs.keepOnly([...new Set([this.#known, ...shown.values()])]);
-    }
+    const round = await new Scheduler<S>(runtime)
+      .ask({ sources, width: sources.length, attempt, judge: findEndMs, signal })
+      .finally(() => this.#configs.keepOnly([...new Set([this.#known, ...shown.values()])]));
 
+    const answers = [...round.answers.values()];
+    const failures = new Map(
+      sources
+        .filter((each) => round.errors.has(each))
+        .map((each) => [each, round.errors.get(each)]),
+    );
     if (verdict === undefined) throw allFailed('no orderer shows a valid chain', failures);
     const { config, doubt } = verdict;
     if (doubt === undefined) this.#known = config;

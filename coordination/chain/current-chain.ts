@@ -1,10 +1,10 @@
 /** The chain that the orderers have at one moment, as the light client has established it. */
 import { growingTimeout } from '../../base/signals.ts';
 import { toHex } from '../../base/text.ts';
-import { systemRuntime } from '../../client/http-source.ts';
 import { configAt, configsUpTo, rootOf } from '../../client/light/configs.ts';
 import { type ChainBlock, LightClient } from '../../client/light/light-client.ts';
 import type { Survey } from '../../client/light/survey.ts';
+import { systemRuntime } from '../../client/system-runtime.ts';
 import { headerDer, parseRawDataBlock } from '../../ledger/block.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { ChainHead } from '../../ledger/verify/audit.ts';

@@ -1,11 +1,13 @@
 /**
  * Follows the chain at one orderer, and submits envelopes to it. No orderer is trusted: one that fails,
- * sends an invalid block, or lets an envelope wait is left for the next one.
+ * sends an invalid block, or lets an envelope wait is left, and the scheduler chooses the next one.
  */
 
 import { messageOf } from '../../base/attempt.ts';
+import { Scheduler } from '../../client/light/scheduler.ts';
 import type { Source } from '../../client/light/source.ts';
 import type { NodeConnection } from '../../client/node-connection.ts';
+import { systemRuntime } from '../../client/system-runtime.ts';
 import { escapeControls, type Log } from './log.ts';
 
 export type OrdererConnection = Pick<
@@ -32,10 +34,16 @@ export type ChainPort = {
 
 /** Time for an envelope to appear in a block. It doubles: all orderers may be slow. */
 const timeoutMs = { first: 300, max: 3_000, slowLinkMax: 120_000 } as const;
-/** Pause before an orderer is tried again that has just failed. */
+/** While all orderers fail, one is tried in each such time. */
 const retryPauseMs = 100;
 /** A reason may be the text of a Byzantine orderer. */
 const reasonLengthMax = 300;
+
+/** The time at one orderer. `leave` ends it. */
+type Visit = {
+  readonly orderer: OrdererConnection;
+  leave(reason: string, isRoutine?: boolean): void;
+};
 
 export class OrdererSelector {
   /** Why the last orderer was left. */
@@ -47,18 +55,16 @@ export class OrdererSelector {
   readonly #log: Log;
   /** Blocks of another chain. They count as invalid only once the own chain goes on: until then they may show a restore. */
   #doubtfulBlocks = 0;
-  /** Counts the changes of the orderer. Events of an earlier attempt are ignored. */
-  #attempt = 0;
   /** Changes since an envelope was last confirmed. */
   #failures = 0;
   #timeoutMs: number = timeoutMs.first;
   #envelope: Uint8Array | undefined;
-  #stopFollowing: (() => void) | undefined;
+  #visit: Visit | undefined;
+  readonly #closed = new AbortController();
   /** The height when the envelope was last sent. */
   #sentAtHeight = 0;
   /** Starts again with each submission, and may find no envelope: a timer for each would cost more. */
   #envelopeTimer: NodeJS.Timeout | undefined;
-  #restartTimer: NodeJS.Timeout | undefined;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
   /** How many orderers were left at this height. */
   #left = { height: 0, count: 0 };
@@ -69,8 +75,8 @@ export class OrdererSelector {
     this.#log = log;
   }
 
-  get orderer(): OrdererConnection {
-    return this.#orderers[this.#attempt % this.#orderers.length]!;
+  get orderer(): OrdererConnection | undefined {
+    return this.#visit?.orderer;
   }
 
   /** True if each orderer was asked for the next block, and none has sent it. */
@@ -80,15 +86,42 @@ export class OrdererSelector {
   }
 
   start(): void {
-    const attempt = this.#attempt;
-    this.#stopFollowing = this.orderer.follow(this.#port.height(), {
-      onBlock: (block) => this.#onBlock(attempt, block),
-      onEnd: (error) => this.#leave(attempt, messageOf(error)),
-    });
-    this.#send();
+    const pauseMs = retryPauseMs * this.#orderers.length;
+    new Scheduler<OrdererConnection>(systemRuntime)
+      .ask({
+        sources: this.#orderers,
+        attempt: ({ source }) => this.#follow(source),
+        isExclusive: true,
+        retryMs: () => Infinity,
+        assess: () => ({ pauseMs, isFault: true }),
+        signal: this.#closed.signal,
+      })
+      .catch(() => {}); // It ends only by `close`.
   }
 
-  #onBlock(attempt: number, block: Uint8Array): void {
+  /** Rejects when the orderer is left. */
+  #follow(orderer: OrdererConnection): Promise<never> {
+    return new Promise((_, reject) => {
+      let stopFollowing: (() => void) | undefined;
+      const leave: Visit['leave'] = (reason, isRoutine = false) => {
+        if (this.#visit !== visit) return;
+        this.#visit = undefined;
+        this.#stopEnvelopeTimer();
+        stopFollowing?.();
+        if (!this.#closed.signal.aborted) this.#onLeft(orderer, reason, isRoutine);
+        reject(new Error(reason));
+      };
+      const visit = { orderer, leave };
+      this.#visit = visit;
+      stopFollowing = orderer.follow(this.#port.height(), {
+        onBlock: (block) => this.#onBlock(visit, block),
+        onEnd: (error) => leave(messageOf(error)),
+      });
+      this.#send();
+    });
+  }
+
+  #onBlock(visit: Visit, block: Uint8Array): void {
     const refusal = this.#port.append(block);
     if (refusal === undefined) {
       this.invalidBlocks += this.#doubtfulBlocks;
@@ -97,13 +130,13 @@ export class OrdererSelector {
     }
     if (refusal.kind === 'invalid') this.invalidBlocks++;
     if (refusal.kind === 'other chain') this.#doubtfulBlocks++;
-    this.#leave(attempt, refusal.why, refusal.kind === 'unconfirmed');
+    visit.leave(refusal.why, refusal.kind === 'unconfirmed');
   }
 
   /** Submits the envelope, again and again, until `confirm` is called. */
   submit(envelope: Uint8Array): void {
     this.#envelope = envelope;
-    if (this.#stopFollowing !== undefined) this.#send();
+    this.#send();
   }
 
   /** A verified block has the envelope. */
@@ -115,10 +148,10 @@ export class OrdererSelector {
   }
 
   #send(): void {
-    const [attempt, envelope] = [this.#attempt, this.#envelope];
-    if (envelope === undefined) return;
-    this.orderer.submit(envelope).catch((error) => {
-      if (envelope === this.#envelope) this.#leave(attempt, messageOf(error));
+    const [visit, envelope] = [this.#visit, this.#envelope];
+    if (visit === undefined || envelope === undefined) return;
+    visit.orderer.submit(envelope).catch((error) => {
+      if (envelope === this.#envelope) visit.leave(messageOf(error));
     });
     this.#sentAtHeight = this.#port.height();
     this.#envelopeTimer =
@@ -134,7 +167,7 @@ export class OrdererSelector {
     this.#timeoutMs = Math.min(limitMs, 2 * this.#timeoutMs);
     // Also if blocks arrive: a Byzantine orderer could send old ones slowly for ever.
     const hasProgressed = this.#port.height() > this.#sentAtHeight;
-    this.#leave(this.#attempt, why, hasProgressed);
+    this.#visit?.leave(why, hasProgressed);
   }
 
   #stopEnvelopeTimer(): void {
@@ -143,12 +176,9 @@ export class OrdererSelector {
   }
 
   /** `isRoutine`: the reason is not worth a warning. */
-  #leave(attempt: number, reason: string, isRoutine = false): void {
-    if (attempt !== this.#attempt) return;
-    const { url } = this.orderer;
+  #onLeft({ url }: OrdererConnection, reason: string, isRoutine: boolean): void {
     const height = this.#port.height();
     this.#left = { height, count: this.#left.height === height ? this.#left.count + 1 : 1 };
-    this.#stop();
     const why = escapeControls(reason.slice(0, reasonLengthMax));
     this.lastFailure = `${url}: ${why}`;
     const now = performance.now();
@@ -158,19 +188,11 @@ export class OrdererSelector {
       this.#log({ level: 'warn', message: 'orderer left for the next one', orderer: url, why });
     }
     this.#port.onLeft();
-    this.#restartTimer = setTimeout(() => this.start(), hasTriedAll ? retryPauseMs : 0);
-  }
-
-  #stop(): void {
-    this.#attempt++;
-    this.#stopEnvelopeTimer();
-    clearTimeout(this.#restartTimer);
-    this.#stopFollowing?.();
-    this.#stopFollowing = undefined;
   }
 
   close(): void {
-    this.#stop();
+    this.#closed.abort();
+    this.#visit?.leave('the gateway has stopped');
     for (const orderer of this.#orderers) orderer.close();
   }
 }

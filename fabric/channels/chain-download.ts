@@ -5,6 +5,8 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Scheduler, type Turn } from '../../client/light/scheduler.ts';
+import { systemRuntime } from '../../client/system-runtime.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import type { Store } from '../../ledger/store-interface.ts';
@@ -31,41 +33,39 @@ const retryMs = { first: 500, longest: 15_000 };
 const tickMs = 50;
 /** Fabric's limit of a message. */
 export const blockBytesMax = 95 << 20;
-/** A source that is slow or silent is asked again only when every other one has worked for as long, or fails. */
-const spentMs = new WeakMap<ChainSource, number>();
-const timeOf = (source: ChainSource): number => spentMs.get(source) ?? 0;
 
 /**
- * Calls `action` with one source after another until it succeeds. Returns undefined if the channel is
- * closed meanwhile.
+ * Returns a function that calls `action` with one source after another until it succeeds. That resolves to undefined if
+ * the channel is closed meanwhile.
  */
-export async function trySources<Result>(
-  { sources, log, signal }: CopyContext,
-  action: (source: ChainSource) => Promise<Result>,
-): Promise<Result | undefined> {
+export function createSourceTurns({ sources, log, signal }: CopyContext) {
+  const scheduler = new Scheduler<ChainSource>(systemRuntime);
   const reported = new Map<string, string>();
-  let pauseMs = retryMs.first;
-  while (!signal.aborted) {
-    for (const source of sources.toSorted((a, b) => timeOf(a) - timeOf(b))) {
-      if (signal.aborted) return undefined;
-      const startMs = performance.now();
-      try {
-        return await action(source);
-      } catch (error) {
-        const why = (error as Error).message;
-        const isNew = reported.get(source.name) !== why;
-        reported.set(source.name, why);
-        if (isNew && !signal.aborted)
-          log({ level: 'warn', message: 'no blocks from an orderer', address: source.name, why });
-      } finally {
-        spentMs.set(source, timeOf(source) + performance.now() - startMs);
-      }
-    }
-    await sleep(pauseMs, undefined, { signal }).catch(() => {});
-    pauseMs = Math.min(2 * pauseMs, retryMs.longest);
-  }
-  return undefined;
+  return async <Result>(action: (source: ChainSource) => Promise<Result>) => {
+    let running: Promise<Result> | undefined;
+    const attempt = ({ source }: Turn<ChainSource>) => {
+      running = action(source).catch((error: Error) => {
+        const [address, why] = [source.name, error.message];
+        if (reported.get(address) !== why && !signal.aborted)
+          log({ level: 'warn', message: 'no blocks from an orderer', address, why });
+        reported.set(address, why);
+        throw error;
+      });
+      return running;
+    };
+    const assess = (_: unknown, count: number) => ({
+      pauseMs: Math.min(retryMs.longest, retryMs.first * 2 ** (count - 1)),
+      isFault: true,
+    });
+    const limits = { isBulk: true, isExclusive: true, retryMs: () => Infinity, assess, signal };
+    const round = await scheduler.ask({ sources, attempt, ...limits }).catch(() => undefined);
+    // An action may still write to a file that its caller is about to close.
+    await running?.catch(() => {});
+    return round?.answers.values().next().value;
+  };
 }
+
+export type TrySources = ReturnType<typeof createSourceTurns>;
 
 /**
  * Resolves when the ledger has this height on disk, or when the channel is closed. `select` returns a run

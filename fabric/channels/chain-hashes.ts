@@ -3,6 +3,7 @@
  * so that the trusted block proves all others. They are read backwards, before any block is stored.
  */
 import { type FileHandle, open, rm } from 'node:fs/promises';
+import { followLinks } from '../../client/light/hash-links.ts';
 import { headerHash } from '../../ledger/block.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { concat, equalBytes } from '../../ledger/protobuf.ts';
@@ -57,15 +58,10 @@ export class ChainHashes {
       throw new Error(`it sent ${headers.length} of ${end - start} headers from block ${start} on`);
     }
     this.#requestCounts.delete(source);
-    let { hash } = this.#lowest;
-    const proven: Uint8Array[] = [];
-    for (const header of headers.toReversed()) {
+    const proven = followLinks(fastestCrypto, headers.slice(0, end - start), this.#lowest.hash);
+    if (proven.length < end - start) {
       const number = end - 1 - proven.length;
-      if (header.number !== number || !equalBytes(headerHash(fastestCrypto.sha256, header), hash)) {
-        throw new Error(`it has another block ${number} than the chain of the joined block`);
-      }
-      proven.unshift(hash);
-      hash = header.previousHash;
+      throw new Error(`it has another block ${number} than the chain of the joined block`);
     }
     await this.#write(start, proven);
     this.#lowest = { number: start, hash: proven[0] as Uint8Array };

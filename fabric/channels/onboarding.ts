@@ -21,7 +21,13 @@ import { genesisFile } from '../../orderer/host/channels/channel-folders.ts';
 import { oneOfMany } from '../../orderer/host/channels/open-storage.ts';
 import { createJournal } from '../../orderer/journal/disk-journal.ts';
 import { sharedBlockVerifier } from '../../orderer/verification/block-verifier-pool.ts';
-import { blockBytesMax, type CopyContext, downloadBlocks, trySources } from './chain-download.ts';
+import {
+  blockBytesMax,
+  type CopyContext,
+  createSourceTurns,
+  downloadBlocks,
+  type TrySources,
+} from './chain-download.ts';
 import { ChainHashes } from './chain-hashes.ts';
 import { joinFile, journalOwner } from './channel-folder.ts';
 
@@ -49,12 +55,13 @@ export async function copyChain(options: OnboardingOptions): Promise<void> {
   const unsubscribe = store.onDurable(onHeight);
   try {
     onHeight(store.height);
+    const trySources = createSourceTurns(options);
     const hashes = await ChainHashes.create(join(folder, hashesFile), header);
     try {
       while (hashes.from > store.height && !signal.aborted)
-        await trySources(options, (source) => hashes.extend(source, store.height));
+        await trySources((source) => hashes.extend(source, store.height));
       if (signal.aborted) return;
-      const genesisBlock = await findGenesisBlock(options, hashes);
+      const genesisBlock = await findGenesisBlock(options, hashes, trySources);
       if (genesisBlock === undefined) return;
       const { config, hash: genesis, newBlock } = readGenesis(crypto, genesisBlock);
       store.append(newBlock);
@@ -111,10 +118,11 @@ function checkJoinedBlock(run: VerifiedBlocks, joinBlock: Uint8Array): VerifiedB
 async function findGenesisBlock(
   options: OnboardingOptions,
   hashes: ChainHashes,
+  trySources: TrySources,
 ): Promise<Uint8Array | undefined> {
   const file = join(options.folder, genesisFile);
   if (existsSync(file)) return readFile(file);
-  const found = await trySources(options, async (source) => {
+  const found = await trySources(async (source) => {
     const [bytes = empty] = await source.blocks(0, 1, blockBytesMax);
     // The hash proves only the header. `readGenesis` also compares the data with it.
     if (!(await hashes.has(0, readGenesis(crypto, bytes).hash)))

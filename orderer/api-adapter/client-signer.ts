@@ -60,7 +60,7 @@ export async function findSigned(
     place ? { kind: 'ordered' as const, id: toHex(ids[at]!), place } : [],
   );
   ordered.sort(({ place: a }, { place: b }) => a.block - b.block || a.index - b.index);
-  if (ordered.length > 0) return ordered[0];
+  if (ordered.length > 0) return { ...ordered[0]!, hasRivals: ordered.length > 1 };
   const { pool } = epochs.channel;
   for (const id of ids) {
     const entry = pool.pendingEnvelopeIds.find(id);

@@ -7,6 +7,7 @@
  */
 import { toHex } from '../../base/text.ts';
 import { ConfigTree, configsUpTo, readLastConfig } from '../../client/light/configs.ts';
+import { followLinks } from '../../client/light/hash-links.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
@@ -100,17 +101,18 @@ export class AnchorSearch {
       earlier && earlier.from <= from ? earlier.fingerprints.slice(from - earlier.from) : [];
     let next = from + fingerprints.length;
     if (height <= next) return;
-    let tip = next === store.height ? Uint8Array.from(store.tip) : undefined;
+    let tip: Uint8Array | undefined =
+      next === store.height ? Uint8Array.from(store.tip) : undefined;
     const anchor = given ?? (await this.#findAnchor(chain, height - 1));
     for (; anchor && next <= anchor.number; next = from + fingerprints.length) {
       const count = Math.min(blocksMax, anchor.number + 1 - next);
       const headers = await readHeaders(crypto, chain, next, count);
       if (headers.length === 0 || this.#end.signal.aborted) return;
-      for (const { previousHash, hash } of headers) {
-        if (tip !== undefined && !equalBytes(previousHash, tip)) return;
-        tip = Uint8Array.from(hash);
-        fingerprints.push(this.#fingerprintOf(hash));
-      }
+      const hashes = followLinks(crypto, headers, headers.at(-1)!.hash);
+      if (hashes.length < headers.length || (tip && !equalBytes(headers[0]!.previousHash, tip)))
+        return;
+      tip = hashes.at(-1);
+      for (const hash of hashes) fingerprints.push(this.#fingerprintOf(hash));
       this.readHeight = Math.max(this.readHeight, next);
     }
     if (toHex(tip ?? empty) === anchor?.hash) this.#found.set(chain.name, { from, fingerprints });

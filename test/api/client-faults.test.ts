@@ -154,7 +154,8 @@ t.test('submitData: a repeated key goes to the orderer that may have its data', 
   const responses = [json({ status: 'admitted' }), rejecting(500), rejecting(500)];
   const first: Orderer = (_, { body }) => (body ? (responses.shift() ?? accepting)() : json({})());
   const client = clientOf(first, json({ id: 'second' }));
-  const submit = (idempotencyKey: string) => client.submitData(other, { idempotencyKey });
+  const submit = (idempotencyKey: string) =>
+    client.submitData(other, { idempotencyKey, wait: 'admitted' });
   await submit('admitted');
   await t.rejects(submit('failed'));
   await t.rejects(submit('failed'));

@@ -51,8 +51,9 @@ for (const getTls of [undefined, () => tls]) {
       const stranger = createKeyFetch({ identity: createRandomIdentity() });
       t.equal(await ask(stranger, url), 401);
       t.equal(await ask(firstAccepted([stranger, send]), url), 200);
-      for (const { id } of keys) t.equal(await ask(createKeyFetch({ identity }, id), url), 200);
-      t.equal(await ask(createKeyFetch({ identity }, identity.id), url), 'OTHER_KEY');
+      for (const { id } of keys)
+        t.equal(await ask(createKeyFetch({ identity, serverKey: id }), url), 200);
+      t.equal(await ask(createKeyFetch({ identity, serverKey: identity.id }), url), 'OTHER_KEY');
       port.main.ordererKeys = [];
       t.equal(await ask(send, url), 401, 'also on the open connection');
     },

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { toHex } from '../../base/text.ts';
-import { nonceOf, ResultCheck } from '../../cli/client/repeated-inputs.ts';
+import { nonceOf, resolveRepeat } from '../../cli/client/repeated-inputs.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { commandLine, verbatim } from '../networks/command-line.ts';
-import { FakeChannel, type FakeOptions, transactionIdOf, Writer } from '../support/fake-port.ts';
+import { type FakeOptions, transactionIdOf, Writer } from '../support/fake-port.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { until } from '../support/until.ts';
@@ -165,18 +165,11 @@ t.test('repeat: the nonce of a line is the same in every version', async (t) => 
 });
 
 t.test('repeat: is no duplicate unless its data was compared', async (t) => {
-  const channel = new FakeChannel({});
-  const [first, other] = [new Writer().envelope('a'), new Writer().envelope('a')];
-  channel.extend(first, other);
-  const blockBytes = async (number: unknown) =>
-    (await channel.blocks(Number(number), 1, 1))[0] ?? Promise.reject(new Error('No access.'));
-  const check = new ResultCheck({ blockBytes });
-  const resolve = (block?: { number: string; index: number }) => {
-    const problem = { code: 'identity-conflict', detail: '' } as const;
-    const conflict = { status: 409, id: transactionIdOf(first), problem, ...(block && { block }) };
-    return check.resolve(conflict, Buffer.from('a'));
-  };
-  t.match(await resolve({ number: '1', index: 0 }), { status: 200, duplicate: true });
-  for (const block of [undefined, { number: '1', index: 1 }, { number: '2', index: 0 }])
-    t.match(await resolve(block), { problem: { outcome: 'unknown' } });
+  const problem = { code: 'identity-conflict', detail: '' } as const;
+  const conflict = { status: 409, id: 'ab', block: { number: '1', index: 0 }, problem };
+  t.match(resolveRepeat(conflict), { status: 503, problem: { outcome: 'unknown' } });
+  t.match(resolveRepeat({ ...conflict, problem: { ...problem, hasOtherData: true } }), {
+    status: 409,
+    problem: { code: 'idempotency-conflict' },
+  });
 });

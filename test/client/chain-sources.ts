@@ -1,6 +1,7 @@
 /** Orderers in memory for the light client, and a clock that jumps to the next timer. */
 import { lastConfigOf } from '../../client/light/configs.ts';
-import type { Runtime, Source } from '../../client/light/source.ts';
+import type { Runtime } from '../../client/light/scheduler.ts';
+import type { Source } from '../../client/light/source.ts';
 import { createClaim } from '../../ledger/claim.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

@@ -1,24 +1,26 @@
-/** A client that has tried for minutes still reaches an orderer that comes back. */
-import { setTimeout as sleep } from 'node:timers/promises';
+/** A client that has tried for hours still reaches an orderer that comes back. */
 import t from 'tap';
-import { OrdererRanking } from '../../client/orderer-ranking.ts';
-import { Requester } from '../../client/reader.ts';
-import { StreamAttempts } from '../../client/stream-attempts.ts';
+import { Client } from '../../client/client.ts';
+import type { Fetch } from '../../client/request.ts';
+import { SeededRandom } from '../support/seeded-random.ts';
+import { VirtualTime } from './search/virtual-time.ts';
 
-const orderers = ['http://127.0.0.1:1', 'http://127.0.0.1:2'];
-const failedAttempts = 40;
+const outageMs = 3 * 3_600_000;
+const event = 'event: block\ndata: {"number":"0"}\n\n';
 
-t.test('long outage: a request still waits for its response', async (t) => {
-  const fetch = (_: unknown, init?: RequestInit) =>
-    sleep(20, Response.json({}), { signal: init?.signal ?? undefined });
-  const attempt = new Requester({ orderers, fetch }).attempt('chain', {}, () => 'read');
-  t.equal(await attempt(orderers[0]!, new AbortController().signal, failedAttempts), 'read');
-});
-
-t.test('long outage: the time for the first byte of a stream has a bound', async (t) => {
-  const attempts = new StreamAttempts(new OrdererRanking(orderers, 2_000), () => 0, undefined);
-  attempts.onFailure(await attempts.next(), new Error('refused'));
-  t.equal(attempts.firstByteTimeoutMs, 2_000);
-  for (let count = 0; count < 2 * failedAttempts; count++) await attempts.next();
-  t.equal(attempts.firstByteTimeoutMs, 120_000);
-});
+for (const [name, call] of Object.entries({
+  request: (client: Client) => client.block(0),
+  stream: async (client: Client) =>
+    (await client.blocks({ from: 0, retryMs: Infinity }).next()).value,
+}))
+  t.test(`long outage: a ${name} gives each attempt a time that a timer can hold`, async (t) => {
+    const time = new VirtualTime(new SeededRandom(1n, 'nonces'));
+    t.teardown(() => time.close());
+    const fetch: Fetch = async (_, { headers, signal }) => {
+      await time.sleep(time.nowMs < outageMs ? 2 * outageMs : 20, signal);
+      const body = name === 'stream' ? event : '{"number":"0"}';
+      return new Response(body, { headers: { 'content-type': headers!['accept']! } });
+    };
+    const client = new Client({ orderers: ['http://a', 'http://b'], fetch, retryMs: Infinity });
+    t.match(await time.run(call(client), outageMs + 130_000), { value: { number: '0' } });
+  });

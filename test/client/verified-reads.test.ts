@@ -242,12 +242,8 @@ t.test('client: the list of a single orderer has only what its blocks have', asy
     Response.json(truth.map((each) => ({ ...each, data: 'x', size: 1 }))),
   );
   t.strictSame(await list({ trust }), truth);
-  lie(1, /transactions/, () => Response.json([{ ...truth[1], id: truth[2]!.id }]));
-  await t.rejects(list({ trust }), { name: 'AggregateError', message: /not at the place/ });
-  for (const second of truth.slice(0, 2)) {
-    lie(1, /transactions/, () => Response.json([truth[1], second]));
-    await t.rejects(list({ trust }), /out of order/);
-  }
+  lie(1, /transactions/, () => Response.json([]));
+  t.strictSame(await list({ trust }), truth);
   lie(1, /transactions/, () => Response.json(truth));
   t.same(await collect(new Client({ orderers, trust }).transactions({ creator: 'Other' })), []);
 });

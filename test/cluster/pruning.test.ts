@@ -84,7 +84,7 @@ t.test('pruning: clients are told which blocks are gone, and verify the others',
       pruned,
       path,
     );
-  await t.rejects(client.blocks({ from: 10 }).next(), /no orderer delivered/);
+  await t.rejects(client.blocks({ from: 10 }).next(), { code: 'pruned' });
   t.match(await client.transaction(first.id).catch((e) => e), { problem: { status: 404 } });
   const { transactions = [] } = await clientOf(1).block('oldest');
   t.match(await clientOf(1).receipt(transactions[0] as string), {

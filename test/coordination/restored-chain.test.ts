@@ -175,7 +175,7 @@ t.test('restored chain: a watch from the past gets no abandoned change', async (
   const orderers = [liar, ...[2, 3, 4].map(() => chain.connect())];
   const added = keepGateway(t, chain, { orderers, recentBytes: 1 });
   const reader = await connectClient(t, [await added.whenServing()]);
-  added.gateways[0]!.follower.reader.light.picker.charge(liar, -1e6);
+  added.gateways[0]!.follower.reader.light.scheduler.charge(liar, -1e6);
   await reader.set('/counter', 'restored');
   let count = 0;
   for await (const { data } of reader.watch('/counter', { from: 0 }))

@@ -23,6 +23,8 @@ export type TwinOptions = {
   readonly isOfEarlierVersion?: boolean;
   /** The time of all its blocks. */
   readonly timeMs?: number;
+  /** With this, each block is so much later than the one before it. */
+  readonly tickMs?: number;
 };
 
 /** The own chain and another one, for each way in which a verifier can tell them apart. */
@@ -75,7 +77,7 @@ export class TwinChain {
 
   /** Appends blocks with one transaction each. */
   extend(count = 1): this {
-    const { channel, block } = this.config;
+    const { channel } = this.config;
     const { signer, identity: creator } = administrator;
     for (let index = 0; index < count; index++) {
       const fields = {
@@ -85,15 +87,15 @@ export class TwinChain {
         nonce: randomBytes(24),
         data: randomBytes(4),
       };
-      this.#append(signedEnvelope(signer, { ...fields, type: headerTypes.message }), block);
+      this.append([signedEnvelope(signer, { ...fields, type: headerTypes.message })]);
     }
     return this;
   }
 
   reconfigure(change: ConfigChange = {}): this {
     const options = { timestampMs: 0, nonce: randomBytes(24) };
-    this.#append(
-      configUpdate(nodeCrypto, this.configBlock, change, [administrator], options),
+    this.append(
+      [configUpdate(nodeCrypto, this.configBlock, change, [administrator], options)],
       this.blocks.length,
     );
     this.configBlock = this.blocks.at(-1)!;
@@ -112,15 +114,18 @@ export class TwinChain {
     return this;
   }
 
-  /** The first three consenters sign. */
-  #append(envelope: Uint8Array, lastConfig: number): void {
-    const { isOfEarlierVersion, timeMs = 1_700_000_000_000 } = this.#options;
+  /** The first three consenters sign, or a quorum if that is larger. */
+  append(envelopes: readonly Uint8Array[], lastConfig?: number): void {
+    const { isOfEarlierVersion, timeMs = 1_700_000_000_000, tickMs = 0 } = this.#options;
+    const { block, hash, consenters, faultModel } = this.config;
     const options = {
-      lastConfig,
-      timeMs,
-      epoch: isOfEarlierVersion ? undefined : this.config.hash,
+      lastConfig: lastConfig ?? block,
+      timeMs: timeMs + tickMs * this.blocks.length,
+      epoch: isOfEarlierVersion ? undefined : hash,
     };
-    const signers = this.config.consenters.slice(0, 3).map(({ id }) => members[id - 1]!);
-    this.blocks.push(certifiedBlock(this.blocks.at(-1)!, [envelope], signers, options));
+    const signers = consenters
+      .slice(0, Math.max(3, faultModel.quorum))
+      .map(({ id }) => members[id - 1]!);
+    this.blocks.push(certifiedBlock(this.blocks.at(-1)!, envelopes, signers, options));
   }
 }

@@ -80,7 +80,7 @@ export function otherOrderers({
       const serverKey = expected && publicKeyId(expected.identity);
       fetches.set(
         name,
-        identities.map((identity) => createKeyFetch({ identity, guard }, serverKey)),
+        identities.map((identity) => createKeyFetch({ identity, guard, serverKey })),
       );
     }
     // The new orderer of a single owner may have the token in place of a proposal.

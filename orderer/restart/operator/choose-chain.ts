@@ -13,11 +13,12 @@
 
 import { attempt } from '../../../base/attempt.ts';
 import { Failure } from '../../../base/failure.ts';
-import { fromBase64, toHex } from '../../../base/text.ts';
+import { fromBase64, fromHex, toHex } from '../../../base/text.ts';
 import { configAt, configsUpTo } from '../../../client/light/configs.ts';
-import { headerHash, parseBlockHeader } from '../../../ledger/block.ts';
+import { followLinks } from '../../../client/light/hash-links.ts';
+import { parseBlockHeader } from '../../../ledger/block.ts';
 import type { Crypto } from '../../../ledger/crypto-interface.ts';
-import { equalBytes } from '../../../ledger/protobuf.ts';
+import { empty, equalBytes } from '../../../ledger/protobuf.ts';
 import { isLossAccepted } from '../choose-blocks.ts';
 import { refusalOf, textOf } from '../restart-plan.ts';
 import { headersPerAnswer } from '../steps.ts';
@@ -216,7 +217,7 @@ function hasOwnRestart(own: ChainEnd, other: ChainEnd): boolean {
  * one. If none is left, the lower heights are missing from the result.
  */
 export async function readEarlierTips(
-  { sha256 }: Crypto,
+  crypto: Crypto,
   holders: readonly Shown[],
   heights: readonly number[],
 ): Promise<Map<number, string>> {
@@ -227,9 +228,9 @@ export async function readEarlierTips(
     const number = height;
     const { blocks } = await contacts[0]!.ask({ kind: 'headers', number }).catch(refusalOf);
     const headers = attempt(() => [...blocks!].map((each) => parseBlockHeader(fromBase64(each)!)));
-    for (const header of headers?.reverse() ?? []) {
-      if (header === undefined || toHex(headerHash(sha256, header)) !== tip) break;
-      [height, tip] = [height - 1, toHex(header.previousHash)];
+    const provedCount = followLinks(crypto, headers ?? [], fromHex(tip) ?? empty).length;
+    for (const header of headers?.reverse().slice(0, provedCount) ?? []) {
+      [height, tip] = [height - 1, toHex(header!.previousHash)];
       if (heights.includes(height)) tips.set(height, tip);
     }
     if (number - height < headersPerAnswer) contacts.shift();

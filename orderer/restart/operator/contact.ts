@@ -1,9 +1,9 @@
 /** An address at which an orderer may answer the steps of a restart (`orderer/restart/steps.ts`). */
 import type { RestartAnswerJson, RestartStateJson } from '../../../api/formats/json-types.ts';
 import { attempt } from '../../../base/attempt.ts';
-import { systemRuntime } from '../../../client/http-source.ts';
-import type { Runtime } from '../../../client/light/source.ts';
+import type { Runtime } from '../../../client/light/scheduler.ts';
 import { provenId } from '../../../client/light/witnesses.ts';
+import { systemRuntime } from '../../../client/system-runtime.ts';
 import type { ChannelConfig } from '../../../ledger/config/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { Crypto, Signer } from '../../../ledger/crypto-interface.ts';

@@ -62,25 +62,19 @@ t.test('onboarding: ignores an orderer with another chain', async (t) => {
   t.match(logged[0], { level: 'warn', address: 'other', why });
 });
 
-t.test(
-  'onboarding: a silent orderer neither shortens nor delays the requests to others',
-  async (t) => {
-    let [nowMs, silentCount] = [0, 0];
-    t.capture(performance, 'now', () => nowMs);
-    const timeOut = async () => {
-      nowMs += 30_000;
-      silentCount++;
-      return [];
-    };
-    const [silent, correct] = [
-      { ...source('silent', []), headers: timeOut },
-      source('a', raftChain),
-    ];
-    const requests = t.capture(correct, 'headers', correct.headers);
-    for (let round = 0; round < 2; round++) await joinAt8(t, [silent, correct]);
-    t.strictSame([silentCount, requests().length], [1, 2]);
-  },
-);
+t.test('onboarding: a silent orderer does not shorten the requests to others', async (t) => {
+  let [nowMs, silentCount] = [0, 0];
+  t.capture(performance, 'now', () => nowMs);
+  const timeOut = async () => {
+    nowMs += 30_000;
+    silentCount++;
+    return [];
+  };
+  const [silent, correct] = [{ ...source('silent', []), headers: timeOut }, source('a', raftChain)];
+  const requests = t.capture(correct, 'headers', correct.headers);
+  await joinAt8(t, [silent, correct]);
+  t.strictSame([silentCount, requests().length], [1, 1]);
+});
 
 t.test('onboarding: does not keep a block 0 that has the config of another channel', async (t) => {
   const forged = encodeBlock({

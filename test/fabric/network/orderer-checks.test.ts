@@ -10,7 +10,7 @@ import { requireSameCounters } from '../../../cli/fabric/network-fault-model.ts'
 import { requireFabricQuorum } from '../../../cli/fabric/ready-orderers.ts';
 import { provideRestartCounters } from '../../../cli/fabric/restart-counters.ts';
 import { stopCounter } from '../../../cli/supervisor/counters.ts';
-import { systemRuntime } from '../../../client/http-source.ts';
+import { systemRuntime } from '../../../client/system-runtime.ts';
 import { createScriptedNetwork } from '../support/scripted-network.ts';
 
 const { network, genuine, config, play, forge } = await createScriptedNetwork(t);
