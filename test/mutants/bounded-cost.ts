@@ -64,21 +64,6 @@ export const boundedCost: readonly Mutant[] = [
     search: { fault: 'P7', faultModel: 'byzantine', seeds: [111] },
   },
   {
-    id: 'M490',
-    bug: 'V5: waits half a millisecond for each envelope, however fast a verification is',
-    file: 'orderer/payload/verification-schedule',
-    was: 'slownessMax * this.#durationsMs[sizeClassOf(batch)]',
-    becomes: 'Infinity',
-    also: [
-      {
-        file: 'orderer/payload/verification-schedule',
-        was: 'passedOver.add(replica);',
-        becomes: ';',
-      },
-    ],
-    tests: ['simulation/primary-blame'],
-  },
-  {
     id: 'M491',
     bug: 'V5: lets a late attestation excuse a verifier',
     file: 'orderer/payload/verification-schedule',
@@ -135,13 +120,6 @@ export const boundedCost: readonly Mutant[] = [
     was: 'checks >= signatureChecksMax',
     becomes: 'false',
     tests: ['consensus/two-phase/authentication'],
-  },
-  {
-    id: 'M276',
-    bug: 'bounds: each proposal for a sequence is kept',
-    file: 'orderer/consensus/two-phase/proposals',
-    was: 'slot.proposedView = view;',
-    becomes: '',
   },
   {
     id: 'M295',

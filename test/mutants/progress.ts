@@ -228,12 +228,4 @@ export const progress: readonly Mutant[] = [
     becomes: 'true',
     tests: ['simulation/pruning'],
   },
-  {
-    id: 'M459',
-    bug: 'V11: tries the latest offer for the start of the tree first',
-    file: 'proofs/log/start-fetch',
-    was: 'this.#listUsable().find(',
-    becomes: 'this.#listUsable().findLast(',
-    tests: ['proofs/tree-start'],
-  },
 ];

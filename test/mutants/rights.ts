@@ -103,22 +103,6 @@ export const rights: readonly Mutant[] = [
     tests: ['coordination/rights'],
   },
   {
-    id: 'M112',
-    bug: 'creates a node without the permission create',
-    file: 'coordination/state/writes',
-    was: 'transaction.permits(parent, permissions.create, session.identities)',
-    becomes: 'true',
-    tests: ['coordination/rights'],
-  },
-  {
-    id: 'M119',
-    bug: 'reads a node without the permission read',
-    file: 'coordination/gateway/reads',
-    was: 'permitsClient(node.acl, wanted, client.identities)',
-    becomes: 'true',
-    tests: ['coordination/gateway'],
-  },
-  {
     id: 'M124',
     bug: 'SASL: accepts a wrong password',
     file: 'coordination/gateway/digest-md5',

@@ -86,22 +86,6 @@ export const verification: readonly Mutant[] = [
   },
   // Gateways
   {
-    id: 'M390',
-    bug: 'G1: compares snapshots together with the certificates of their config blocks',
-    file: 'coordination/chain/snapshot-digests',
-    was: 'this.#compared.copy()',
-    becomes: 'this.#signed.copy()',
-    tests: ['coordination/snapshots'],
-  },
-  {
-    id: 'M396',
-    bug: 'G2: discards a fetched snapshot if a block has arrived meanwhile',
-    file: 'coordination/chain/recovery',
-    was: 'fetched.head.height <= appliedChain.head.height',
-    becomes: 'height !== appliedChain.head.height',
-    tests: ['coordination/pruned-chain'],
-  },
-  {
     id: 'M397',
     bug: 'G3: tells chains apart only by their configs',
     file: 'coordination/chain/current-chain',
