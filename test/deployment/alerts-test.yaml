@@ -11,7 +11,7 @@ tests:
         alertname: VerbatimNoOrderer
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim}
-            exp_annotations: {summary: 'Prometheus reaches no orderer.'}
+            exp_annotations: {summary: 'Prometheus reaches no orderer.', remedy: 'Start the orderers. If they run, see Targets in Prometheus.'}
       - {eval_time: 5m, alertname: VerbatimOrdererDown, exp_alerts: []}
   - name: there is no target
     interval: 1m
@@ -22,7 +22,7 @@ tests:
         alertname: VerbatimNoOrderer
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: 'Prometheus reaches no orderer.'}
+            exp_annotations: {summary: 'Prometheus reaches no orderer.', remedy: 'Start the orderers. If they run, see Targets in Prometheus.'}
   - name: one orderer is down
     interval: 1m
     input_series:
@@ -35,14 +35,14 @@ tests:
         alertname: VerbatimOrdererDown
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, instance: a}
-            exp_annotations: {summary: 'Prometheus does not reach a.'}
+            exp_annotations: {summary: 'Prometheus does not reach a.', remedy: 'Start or replace it, and stop no other meanwhile.'}
       - {eval_time: 4m, alertname: VerbatimNoOrderer, exp_alerts: []}
       - {eval_time: 4m, alertname: VerbatimPeerDisconnected, exp_alerts: []}
       - eval_time: 7m
         alertname: VerbatimPeerDisconnected
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, peer: "1"}
-            exp_annotations: {summary: 'An orderer has no connection to orderer 1.'}
+            exp_annotations: {summary: 'An orderer has no connection to orderer 1.', remedy: 'Check the addresses and the firewall.'}
   - name: no orderer has a quorum
     interval: 1m
     input_series:
@@ -53,7 +53,7 @@ tests:
         alertname: VerbatimNoQuorum
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim}
-            exp_annotations: {summary: 'Too few orderers vote, and nothing is ordered.'}
+            exp_annotations: {summary: 'Too few orderers vote, and nothing is ordered.', remedy: 'Start or recover the missing orderers. See docs/backup.md.'}
       - {eval_time: 8m, alertname: VerbatimOrdererNotReady, exp_alerts: []}
   - name: one counter is unreachable, in two channels
     interval: 1m
@@ -67,7 +67,7 @@ tests:
         alertname: VerbatimCounterUnreachable
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, instance: a}
-            exp_annotations: {summary: 'a does not reach its trusted counter, and cannot vote.'}
+            exp_annotations: {summary: 'a does not reach its trusted counter, and cannot vote.', remedy: 'Start the counter. See docs/backup.md#when-a-counter-fails.'}
   - name: one orderer is cut off
     interval: 1m
     input_series:
@@ -80,7 +80,7 @@ tests:
         alertname: VerbatimOrdererNotReady
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, instance: a, check: quorum}
-            exp_annotations: {summary: 'The check quorum fails at a.'}
+            exp_annotations: {summary: 'The check quorum fails at a.', remedy: 'Follow the hint in `/readyz`.'}
   - name: the chain stands still at a, and b is idle
     interval: 1m
     input_series:
@@ -94,7 +94,7 @@ tests:
         alertname: VerbatimOrderingStalled
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim, instance: a}
-            exp_annotations: {summary: 'Transactions wait at a, and its chain does not grow.'}
+            exp_annotations: {summary: 'Transactions wait at a, and its chain does not grow.', remedy: 'Check the disks, the connections and the MTU.'}
   - name: an upgrade replaces four primaries, and then the view changes each minute
     interval: 1m
     input_series:
@@ -105,7 +105,7 @@ tests:
         alertname: VerbatimFrequentViewChanges
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim}
-            exp_annotations: {summary: 'The primary was replaced 10 times in ten minutes.'}
+            exp_annotations: {summary: 'The primary was replaced 10 times in ten minutes.', remedy: 'Add CPU, or raise `viewTimeoutMs`.'}
   - name: a tenth of the transactions is slow
     interval: 1m
     input_series:
@@ -118,7 +118,7 @@ tests:
         alertname: VerbatimHighLatency
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim}
-            exp_annotations: {summary: 'More than one in a hundred transactions takes over a second to be certified.'}
+            exp_annotations: {summary: 'More than one in a hundred transactions takes over a second to be certified.', remedy: 'Check the disks, or limit clients with `api.requestsPerSecond`.'}
   - name: two chains
     interval: 1m
     input_series:
@@ -129,14 +129,14 @@ tests:
         alertname: VerbatimConflictingChains
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim, instance: a, check: history}
-            exp_annotations: {summary: 'The chain of a differs from that of the others.'}
+            exp_annotations: {summary: 'The chain of a differs from that of the others.', remedy: 'Choose one chain. See docs/backup.md#two-chains.'}
       - {eval_time: 8m, alertname: VerbatimOrdererNotReady, exp_alerts: []}
       - {eval_time: 1m, alertname: VerbatimEvidence, exp_alerts: []}
       - eval_time: 3m
         alertname: VerbatimEvidence
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim}
-            exp_annotations: {summary: 'There is proof that an orderer signed contradictory messages.'}
+            exp_annotations: {summary: 'There is proof that an orderer signed contradictory messages.', remedy: 'Replace the orderer that `verbatim get evidence | verbatim verify evidence` names, and then silence the alert.'}
   - name: a first violation, and a later one
     interval: 1m
     input_series:
@@ -146,13 +146,13 @@ tests:
         alertname: VerbatimProtocolViolation
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, peer: "3"}
-            exp_annotations: {summary: 'Orderer 3 was disconnected for a violation of the protocol.'}
+            exp_annotations: {summary: 'Orderer 3 was disconnected for a violation of the protocol.', remedy: 'If several orderers report the same one, replace it.'}
       - {eval_time: 25m, alertname: VerbatimProtocolViolation, exp_alerts: []}
       - eval_time: 35m
         alertname: VerbatimProtocolViolation
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, peer: "3"}
-            exp_annotations: {summary: 'Orderer 3 was disconnected for a violation of the protocol.'}
+            exp_annotations: {summary: 'Orderer 3 was disconnected for a violation of the protocol.', remedy: 'If several orderers report the same one, replace it.'}
   - name: rejected connections, packets and requests
     interval: 1m
     input_series:
@@ -166,18 +166,18 @@ tests:
         alertname: VerbatimRejectedConnections
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, instance: a}
-            exp_annotations: {summary: 'Connections to a fail to authenticate as an orderer.'}
+            exp_annotations: {summary: 'Connections to a fail to authenticate as an orderer.', remedy: 'Stop removed orderers, and close the port to other hosts.'}
       - {eval_time: 5m, alertname: VerbatimRdmaAlarm, exp_alerts: []}
       - eval_time: 12m
         alertname: VerbatimRdmaAlarm
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, instance: a, kind: refusedAccesses}
-            exp_annotations: {summary: 'The RDMA device of a counts refusedAccesses.'}
+            exp_annotations: {summary: 'The RDMA device of a counts refusedAccesses.', remedy: 'Check the cable, and who can access the RDMA network.'}
       - eval_time: 20m
         alertname: VerbatimRequestsDenied
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, code: no-credentials}
-            exp_annotations: {summary: 'More than one request a second is rejected with no-credentials.'}
+            exp_annotations: {summary: 'More than one request a second is rejected with no-credentials.', remedy: 'Renew the client''s token, or raise its rate limit.'}
   - name: the disk of a fills up
     interval: 1m
     input_series:
@@ -188,13 +188,13 @@ tests:
         alertname: VerbatimDiskFillsUp
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, instance: a}
-            exp_annotations: {summary: 'The disk of a will be full within three days.'}
+            exp_annotations: {summary: 'The disk of a will be full within three days.', remedy: 'Enlarge the disk, or prune. See docs/operations.md#pruning.'}
       - {eval_time: 80m, alertname: VerbatimDiskAlmostFull, exp_alerts: []}
       - eval_time: 95m
         alertname: VerbatimDiskAlmostFull
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim, instance: a}
-            exp_annotations: {summary: 'The disk of a has less than 1 GB free.'}
+            exp_annotations: {summary: 'The disk of a has less than 1 GB free.', remedy: 'Enlarge the disks now: all ledgers grow alike.'}
   - name: a needs more blocks than its limit allows, and b exceeded its limit for a moment
     interval: 1m
     input_series:
@@ -205,7 +205,7 @@ tests:
         alertname: VerbatimDiskLimitUnmet
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, instance: a, cause: blocks-needed}
-            exp_annotations: {summary: 'The limit ledger.keepGigabytes does not hold at a (blocks-needed).'}
+            exp_annotations: {summary: 'The limit ledger.keepGigabytes does not hold at a (blocks-needed).', remedy: 'Follow `verbatim status`.'}
   - name: the disk of a is slow, and that of b was so once
     interval: 1m
     input_series:
@@ -216,7 +216,7 @@ tests:
         alertname: VerbatimSlowDisk
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, instance: a}
-            exp_annotations: {summary: 'Durable writes of a take more than 50 ms.'}
+            exp_annotations: {summary: 'Durable writes of a take more than 50 ms.', remedy: 'Find what else uses the disk.'}
   - name: a certificate is not renewed
     interval: 1m
     input_series:
@@ -227,14 +227,14 @@ tests:
         alertname: VerbatimCertificateExpiresSoon
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, instance: a}
-            exp_annotations: {summary: 'The TLS certificate of a expires within two weeks.'}
+            exp_annotations: {summary: 'The TLS certificate of a expires within two weeks.', remedy: 'Replace its files; no restart is needed.'}
       - {eval_time: 70m, alertname: VerbatimCertificateExpires, exp_alerts: []}
       - {eval_time: 90m, alertname: VerbatimCertificateExpiresSoon, exp_alerts: []}
       - eval_time: 90m
         alertname: VerbatimCertificateExpires
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim, instance: a}
-            exp_annotations: {summary: 'The TLS certificate of a expires within a day, or has expired.'}
+            exp_annotations: {summary: 'The TLS certificate of a expires within a day, or has expired.', remedy: 'Replace its files now. See docs/operations.md#expired-certificates.'}
   - name: files and settings have no effect
     interval: 1m
     input_series:
@@ -249,19 +249,19 @@ tests:
         alertname: VerbatimFileRejected
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, instance: a, file: clients.json}
-            exp_annotations: {summary: 'a has rejected the changed file clients.json, and uses its previous content.'}
+            exp_annotations: {summary: 'a has rejected the changed file clients.json, and uses its previous content.', remedy: 'Correct the file. Until then, removed clients keep their access.'}
       - {eval_time: 9m, alertname: VerbatimClientListsDiffer, exp_alerts: []}
       - eval_time: 15m
         alertname: VerbatimClientListsDiffer
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim}
-            exp_annotations: {summary: 'The orderers have different lists of clients.'}
+            exp_annotations: {summary: 'The orderers have different lists of clients.', remedy: 'Copy `clients.json` to all orderers.'}
       - {eval_time: 30m, alertname: VerbatimClientListsDiffer, exp_alerts: []}
       - eval_time: 65m
         alertname: VerbatimSettingIgnored
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, instance: a, setting: ledger.keepDays}
-            exp_annotations: {summary: 'The setting ledger.keepDays has no effect at a.'}
+            exp_annotations: {summary: 'The setting ledger.keepDays has no effect at a.', remedy: 'Correct the setting, or restart the orderer.'}
   - name: gateways fail one after the other
     interval: 1m
     input_series:
@@ -276,25 +276,25 @@ tests:
         alertname: VerbatimGatewayDown
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim-gateways, instance: a}
-            exp_annotations: {summary: 'Prometheus does not reach the gateway a.'}
+            exp_annotations: {summary: 'Prometheus does not reach the gateway a.', remedy: 'Start it.'}
       - eval_time: 8m
         alertname: VerbatimGatewayNotServing
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim-gateways, instance: b}
-            exp_annotations: {summary: 'The gateway b does not serve clients.'}
+            exp_annotations: {summary: 'The gateway b does not serve clients.', remedy: 'Wait if it is still reading the chain.'}
       - {eval_time: 8m, alertname: VerbatimNoGateway, exp_alerts: []}
       - {eval_time: 8m, alertname: VerbatimOrdererDown, exp_alerts: []}
       - eval_time: 15m
         alertname: VerbatimNoGateway
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim-gateways}
-            exp_annotations: {summary: 'No gateway serves clients.'}
+            exp_annotations: {summary: 'No gateway serves clients.', remedy: 'Check the orderers first.'}
       - {eval_time: 15m, alertname: VerbatimGatewayNotServing, exp_alerts: []}
       - eval_time: 28m
         alertname: VerbatimNoGateway
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim-gateways}
-            exp_annotations: {summary: 'No gateway serves clients.'}
+            exp_annotations: {summary: 'No gateway serves clients.', remedy: 'Check the orderers first.'}
       - {eval_time: 28m, alertname: VerbatimNoOrderer, exp_alerts: []}
   - name: a gateway gets an invalid block before its first scrape
     interval: 1m
@@ -306,13 +306,13 @@ tests:
         alertname: VerbatimGatewayInvalidBlock
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim-gateways, instance: a}
-            exp_annotations: {summary: 'An orderer has sent an invalid block to a.'}
+            exp_annotations: {summary: 'An orderer has sent an invalid block to a.', remedy: 'Replace the orderer that the gateway''s log names.'}
       - {eval_time: 65m, alertname: VerbatimGatewayInvalidBlock, exp_alerts: []}
       - eval_time: 75m
         alertname: VerbatimGatewayInvalidBlock
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim-gateways, instance: b}
-            exp_annotations: {summary: 'An orderer has sent an invalid block to b.'}
+            exp_annotations: {summary: 'An orderer has sent an invalid block to b.', remedy: 'Replace the orderer that the gateway''s log names.'}
   - name: the orderers prune beyond the snapshot of a gateway
     interval: 1m
     input_series:
@@ -327,7 +327,7 @@ tests:
         alertname: VerbatimGatewayCannotRebuild
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim-gateways, instance: a}
-            exp_annotations: {summary: 'a could not rebuild its tree after a restart.'}
+            exp_annotations: {summary: 'a could not rebuild its tree after a restart.', remedy: 'Do not restart it until it writes snapshots again, because it would lose its tree.'}
   - name: a gateway is at its limits
     interval: 1m
     input_series:
@@ -344,17 +344,17 @@ tests:
         alertname: VerbatimGatewayLimitReached
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim-gateways, instance: a, limit: watch_bytes}
-            exp_annotations: {summary: 'Clients of a have reached the limit watch_bytes.'}
+            exp_annotations: {summary: 'Clients of a have reached the limit watch_bytes.', remedy: 'Correct the client, or raise the limit. See docs/coordination.md.'}
       - eval_time: 18m
         alertname: VerbatimGatewayTreeAlmostFull
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim-gateways}
-            exp_annotations: {summary: 'The tree has more than 80 % of its largest size.'}
+            exp_annotations: {summary: 'The tree has more than 80 % of its largest size.', remedy: 'Delete nodes.'}
       - eval_time: 18m
         alertname: VerbatimGatewayHighLatency
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim-gateways, instance: a}
-            exp_annotations: {summary: 'More than one in a hundred requests at a takes over a second.'}
+            exp_annotations: {summary: 'More than one in a hundred requests at a takes over a second.', remedy: 'Check its CPU and its network.'}
   - name: a gateway needs maintenance
     interval: 1m
     input_series:
@@ -369,17 +369,17 @@ tests:
         alertname: VerbatimOutdatedGateway
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim-gateways}
-            exp_annotations: {summary: 'A gateway that does not know the raised limits writes to the chain.'}
+            exp_annotations: {summary: 'A gateway that does not know the raised limits writes to the chain.', remedy: 'Upgrade the gateway that uses the old limits.'}
       - eval_time: 65m
         alertname: VerbatimGatewaySnapshotOutdated
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim-gateways, instance: a}
-            exp_annotations: {summary: 'The orderers may prune blocks that the newest snapshot of a lacks.'}
+            exp_annotations: {summary: 'The orderers may prune blocks that the newest snapshot of a lacks.', remedy: 'Correct the cause that its log names.'}
       - eval_time: 65m
         alertname: VerbatimGatewayCertificateExpiresSoon
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim-gateways, instance: a}
-            exp_annotations: {summary: 'The TLS certificate of the gateway a expires within two weeks, or has expired.'}
+            exp_annotations: {summary: 'The TLS certificate of the gateway a expires within two weeks, or has expired.', remedy: 'Replace its files.'}
   - name: one of several channels has no quorum, and another has failed at one orderer
     interval: 1m
     input_series:
@@ -395,17 +395,17 @@ tests:
         alertname: VerbatimNoQuorum
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim, channel: trade}
-            exp_annotations: {summary: 'Too few orderers vote, and nothing is ordered in channel trade.'}
+            exp_annotations: {summary: 'Too few orderers vote, and nothing is ordered in channel trade.', remedy: 'Start or recover the missing orderers. See docs/backup.md.'}
       - eval_time: 8m
         alertname: VerbatimOrdererNotReady
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, instance: b, channel: audit, check: channel}
-            exp_annotations: {summary: 'The check channel fails at b in channel audit.'}
+            exp_annotations: {summary: 'The check channel fails at b in channel audit.', remedy: 'Follow the hint in `/readyz`.'}
       - eval_time: 8m
         alertname: VerbatimEvidence
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim, channel: audit}
-            exp_annotations: {summary: 'There is proof that an orderer signed contradictory messages in channel audit.'}
+            exp_annotations: {summary: 'There is proof that an orderer signed contradictory messages in channel audit.', remedy: 'Replace the orderer that `verbatim get evidence | verbatim verify evidence` names, and then silence the alert.'}
   - name: a busy channel does not hide a slow one
     interval: 1m
     input_series:
@@ -420,4 +420,4 @@ tests:
         alertname: VerbatimHighLatency
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, channel: trade}
-            exp_annotations: {summary: 'More than one in a hundred transactions takes over a second to be certified in channel trade.'}
+            exp_annotations: {summary: 'More than one in a hundred transactions takes over a second to be certified in channel trade.', remedy: 'Check the disks, or limit clients with `api.requestsPerSecond`.'}

@@ -19,10 +19,10 @@ t.test('alerts: each fires in a unit test', { skip: skipReason('promtool') }, as
   t.strictSame(new Set(firing), new Set(readAlerts().map(({ alert }) => alert)));
 });
 
-t.test('alerts: docs/monitoring.md has a row for each, and the chart a copy', async (t) => {
+t.test('alerts: each has a remedy, and the chart has a copy', async (t) => {
   t.strictSame(
-    readProjectFile('docs/monitoring.md').match(/^\| `Verbatim\w+` \| \w+/gm),
-    readAlerts().map(({ alert, labels }) => `| \`${alert}\` | ${labels.severity}`),
+    readAlerts().filter(({ annotations }) => !annotations.remedy),
+    [],
   );
   t.equal(
     readProjectFile('deploy/helm/verbatim/files/alerts.yaml'),

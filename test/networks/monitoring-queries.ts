@@ -6,7 +6,7 @@ export type Alert = {
   readonly alert: string;
   readonly expr: string;
   readonly labels: { readonly severity: string };
-  readonly annotations: { readonly summary: string };
+  readonly annotations: { readonly summary: string; readonly remedy: string };
 };
 
 export type Target = { readonly expr: string; readonly legendFormat: string };
