@@ -14,7 +14,8 @@ Exit codes: 0 success · 1 failed, not found or not running · 2 usage · 3 conf
 VERBATIM_HOME is the folder of the network, VERBATIM_API the URL of an orderer. By default, the folder is
 .verbatim/ in a checkout, and ~/.local/share/verbatim where Verbatim is installed as a package.
 VERBATIM_TOKEN is the token for the orderers (default: client/token in the folder). For TLS, VERBATIM_CA names
-the file of their CA (default: ca.pem there), VERBATIM_CERTIFICATE and VERBATIM_CERTIFICATE_KEY a client certificate.`;
+the file of their CA (default: ca.pem there), VERBATIM_CERTIFICATE and VERBATIM_CERTIFICATE_KEY a client certificate.
+In a consortium, VERBATIM_PASS names a file of \`verbatim get pass\`, which takes the place of URLs, token and CA.`;
 
 async function run(args: readonly string[], commandGroups: CommandGroups): Promise<void> {
   const program = new Command('verbatim')

@@ -3,11 +3,12 @@
  * newest one, or that those before it are pruned. So an end counts only if more orderers speak for it than may lie.
  */
 import type { HeaderJson } from '../api/formats/json-types.ts';
+import type { BlockName } from './arguments.ts';
 import { witnessedNumber } from './light/witnesses.ts';
 import type { AskOptions, Attempt, OrdererTurn, Reader } from './reader.ts';
 import { hasProblem, parseClaim, ResponseError } from './request.ts';
 import { blockNumberOf } from './transaction-json.ts';
-import { readHeader } from './verified-reads.ts';
+import { readBlock, readHeader } from './verified-reads.ts';
 
 type Limits = Pick<AskOptions<never>, 'signal' | 'retryMs'>;
 
@@ -41,6 +42,13 @@ export async function findLatest(reader: Reader, limits: Limits = {}): Promise<n
   if (reader.chain) return Number((await readLatestHeader(reader, limits)).number);
   const numbers = (await askForNumbers(reader, 'latest', limits)).map(([, number]) => number);
   return numbers.length < 3 ? numbers[0]! : witnessedNumber(numbers, numbers.length >> 1);
+}
+
+/** The verified block of any name, which may be one of the two ends. */
+export async function readNamedBlock(reader: Reader, name: BlockName) {
+  const isEnd = name === 'latest' || name === 'oldest';
+  const fixed = isEnd ? await (name === 'latest' ? findLatest : findOldest)(reader) : name;
+  return reader.askOne((turn) => readBlock(reader, turn, fixed));
 }
 
 /** `isConfirmed`: the orderer has ruled out that a later block was certified before the request. */

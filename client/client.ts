@@ -22,9 +22,8 @@ import { formatProof, parseProof } from '../proofs/proof.ts';
 import { isInChain } from './abandoned-blocks.ts';
 import { type BlockName, encodeBlockName, toDataBytes } from './arguments.ts';
 import type { StreamOptions } from './block-stream.ts';
-import { findLatest, findOldest, readLatestHeader } from './chain-ends.ts';
+import { findOldest, readLatestHeader, readNamedBlock } from './chain-ends.ts';
 import type { VerifiedTransaction } from './chain-verifier.ts';
-import type { ProvedBlock } from './current-chain.ts';
 import { type DataOptions, DataSubmitter } from './data-submission.ts';
 import { type SubmitOptions, submitEnvelope, submitEnvelopes } from './envelope-submission.ts';
 import { readEvidence } from './evidence-lists.ts';
@@ -44,14 +43,11 @@ import {
 } from './streams.ts';
 import { describeBlock } from './transaction-json.ts';
 import { listUnverified, listVerified, type TransactionQuery } from './transaction-lists.ts';
-import {
-  readBlock,
-  readEnvelope,
-  readHeader,
-  readReceipt,
-  readTransaction,
-} from './verified-reads.ts';
+import { readEnvelope, readHeader, readReceipt, readTransaction } from './verified-reads.ts';
 import { makeWitnessRequest } from './witness-request.ts';
+
+/** For the sidecar, which needs whole verified blocks. The package does not export it. */
+export let readerOf: (client: Client) => Reader;
 
 /**
  * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
@@ -63,6 +59,10 @@ export class Client {
   readonly #log: LogReader;
   readonly #submitter: DataSubmitter;
   #createdProver: Prover | undefined;
+
+  static {
+    readerOf = (client) => client.#reader;
+  }
 
   constructor(options: ClientOptions) {
     this.#reader = new Reader(options);
@@ -238,7 +238,8 @@ export class Client {
     name: BlockName,
     transactions: StreamOptions['transactions'] = 'ids',
   ): Promise<BlockJson> {
-    if (this.#reader.chain) return describeBlock(await this.#readBlock(name), transactions);
+    if (this.#reader.chain)
+      return describeBlock(await readNamedBlock(this.#reader, name), transactions);
     return this.#getJson(`blocks/${encodeBlockName(name)}?transactions=${transactions}`);
   }
 
@@ -253,7 +254,7 @@ export class Client {
 
   /** The block as stored: common.Block. `ChainVerifier` verifies it. */
   async blockBytes(name: BlockName): Promise<Uint8Array> {
-    if (this.#reader.chain) return (await this.#readBlock(name)).bytes;
+    if (this.#reader.chain) return (await readNamedBlock(this.#reader, name)).bytes;
     return this.#getBytes(`blocks/${encodeBlockName(name)}`);
   }
 
@@ -302,13 +303,6 @@ export class Client {
   /** What one orderer says about itself and the others. It is not verified, even with `trust`. */
   cluster(): Promise<ClusterJson> {
     return this.#getJson('cluster');
-  }
-
-  async #readBlock(name: BlockName): Promise<ProvedBlock> {
-    const reader = this.#reader;
-    const isEnd = name === 'latest' || name === 'oldest';
-    const fixed = isEnd ? await (name === 'latest' ? findLatest : findOldest)(reader) : name;
-    return reader.askOne((turn) => readBlock(reader, turn, fixed));
   }
 
   /** Believes the first orderer that responds. */

@@ -93,20 +93,25 @@ async function readPage(
 }
 
 export async function* listVerified(reader: Reader, query: TransactionQuery) {
-  const { from, until, order = 'asc', decode = 'base64' } = query;
+  const { order = 'asc', decode = 'base64' } = query;
   if (!['asc', 'desc'].includes(order) || !['base64', 'text', 'json'].includes(decode))
     throw new TypeError('`order` must be asc or desc, and `decode` base64, text or json');
+  for await (const block of listBlocks(reader, query)) {
+    const matches = block.transactions.filter((each) => matchesFilter(each, query));
+    for (const { index } of order === 'asc' ? matches : matches.reverse())
+      yield describeTransaction(block, index, query.decode);
+  }
+}
+
+/** Yields the verified blocks of the range that may have matches. */
+export async function* listBlocks(reader: Reader, query: TransactionQuery) {
+  const { from, until } = query;
   const step = stepOf(query);
   const high = await findHighest(reader, (step > 0 ? until : from) ?? 'latest', query);
   const low = await findLowest(reader, (step > 0 ? from : until) ?? 'oldest', query);
   if (low > high) return;
   const range = step > 0 ? { first: low, last: high } : { first: high, last: low };
-  for await (const run of findRuns(reader, query, range))
-    for await (const block of readRun(reader, query, run)) {
-      const matches = block.transactions.filter((each) => matchesFilter(each, query));
-      for (const { index } of step > 0 ? matches : matches.reverse())
-        yield describeTransaction(block, index, query.decode);
-    }
+  for await (const run of findRuns(reader, query, range)) yield* readRun(reader, query, run);
 }
 
 /** The number of the block with this name. Infinity if enough orderers confirm that the chain has not reached it. */

@@ -7,10 +7,10 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
-const header = '// Generated from node.ts by `npm run build`. Do not edit.';
+const header = '// Generated from the sources by `npm run build`. Do not edit.';
 
-/** Joins the declarations that the compiler wrote to `folder`, beginning with the file `entry`. */
-export function joinDeclarations(folder, entry, target) {
+/** Joins the declarations that the compiler wrote to `folder`, beginning with the files `entries`. */
+export function joinDeclarations(folder, entries, target) {
   const files = new Map();
   const open = (file) => {
     if (!files.has(file)) files.set(file, parse(file, readDeclarations(folder, file)));
@@ -33,8 +33,8 @@ export function joinDeclarations(folder, entry, target) {
       }
     }
   };
-  const { exports } = open(entry);
-  for (const text of exports) addUsed(entry, text);
+  for (const entry of entries) for (const text of open(entry).exports) addUsed(entry, text);
+  const exports = entries.flatMap((entry) => open(entry).exports);
   const body = [...used.values()].map(({ comment, text }) => comment + text);
   const content = `${[header, ...body, exports.join('\n')].join('\n\n')}\n`;
   const [, hidden] = content.match(/ValueOf<typeof (\w+)>/) ?? [];

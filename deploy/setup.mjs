@@ -272,7 +272,11 @@ async function javascript(names) {
   if (!projects.has(fileOf('distribution'))) return;
   if (isCompiled) {
     const types = join(root, 'package/index.d.ts');
-    joinDeclarations(join(out, 'declarations'), 'package/node.d.ts', types);
+    joinDeclarations(
+      join(out, 'declarations'),
+      ['package/client.d.ts', 'package/node.d.ts'],
+      types,
+    );
   }
   for (const name of Object.keys(bundles)) await bundle(name);
   await dashboard();

@@ -15,6 +15,7 @@ export const {
   defaultCrypto,
   generateSigner,
   ProblemError,
+  readPass,
   signerFromKeyPair,
   signerFromPem,
   verifyCheckpoint,

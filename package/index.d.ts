@@ -1,4 +1,4 @@
-// Generated from node.ts by `npm run build`. Do not edit.
+// Generated from the sources by `npm run build`. Do not edit.
 
 /** `transactions`: ids, ids with envelopes, or absent, depending on `?transactions=`. */
 type BlockJson = HeaderJson & {
@@ -1149,6 +1149,9 @@ type Credentials = {
 /** Returns `fetch` with these credentials, for the option `fetch` of a `Client`. */
 declare function createFetch(credentials: Credentials): Fetch;
 
+/** The options of a `Client` that verifies, from the content of a file of `verbatim get pass`. Throws a TypeError if that has expired. */
+declare function readPass(file: string | Uint8Array): ClientOptions;
+
 /** The orderer rejected the request. `/problems/{code}` on any orderer explains the code. */
 declare class ProblemError extends Error {
     readonly name = "ProblemError";
@@ -1158,6 +1161,85 @@ declare class ProblemError extends Error {
     readonly retryAfterMs: number | undefined;
     constructor(problem: ProblemJson, retryAfterMs?: number);
 }
+
+declare function generateSigner(algorithm: Signer['algorithm']): {
+    readonly signer: Signer;
+    readonly privateKeyPem: string;
+};
+
+declare const nodeCrypto: Crypto;
+
+/**
+ * Creates a signer from a private key in PEM (`PRIVATE KEY` or `EC PRIVATE KEY`, not encrypted).
+ * Throws unless it is an Ed25519 or P-256 key.
+ */
+declare function signerFromPem(pem: string): Signer;
+
+type ReceiptVerdict = (Restarted & {
+    readonly ok: true;
+    readonly signatures: number;
+    readonly quorum: number;
+    readonly n: number;
+    /** The one under which the block was ordered. It says which faults the receipt withstands. */
+    readonly faultModel: FaultModel;
+    readonly block: BlockNumber;
+    readonly index: number;
+    /**
+     * `anyone`: the orderers did not check the signature of the transaction, so its creator may be
+     * forged.
+     */
+    readonly writers: ChannelConfig['settings']['writers'];
+    /** The agreed time of the block in ms since 1970; 0 if it has none. */
+    readonly timeMs: number;
+    /** The keys of the orderers, in PEM. If one is the creator, it has signed for a client. */
+    readonly ordererKeys: readonly string[];
+}) | Rejected;
+
+/**
+ * Verifies a receipt against a trusted block 0 or anchor. `receipt` may be any JSON value: invalid input
+ * returns a reason and never throws.
+ */
+declare function verifyReceipt(crypto: Crypto, receipt: unknown, trusted: Uint8Array): ReceiptVerdict;
+
+type Checkpoint = {
+    /** The name of the log. */
+    readonly origin: string;
+    /** The number of transactions in the log, including config envelopes. */
+    readonly size: number;
+    readonly root: Uint8Array;
+};
+
+type CheckpointVerdict = (CosignedCheckpoint & {
+    readonly ok: true;
+}) | Rejected;
+
+type CosignedCheckpoint = Checkpoint & Restarted & {
+    /** The witnesses with a valid cosignature, by their names in the policy. */
+    readonly cosigners: readonly string[];
+};
+
+/**
+ * Verifies a checkpoint against the text of a trusted policy. Both may have been mailed or pasted. Invalid input
+ * returns a reason, and never throws.
+ */
+declare function verifyCheckpoint(crypto: Crypto, checkpoint: string, policy: string): CheckpointVerdict;
+
+type ProofVerdict = (Place & Restarted & {
+    readonly ok: true;
+    readonly id: Digest;
+    readonly envelope: Uint8Array;
+    /** The bytes that were submitted in the envelope. */
+    readonly data: Uint8Array;
+    /** The agreed time of the block, in ms since 1970. */
+    readonly timeMs: number;
+    readonly checkpoint: CosignedCheckpoint;
+}) | Rejected;
+
+/**
+ * Verifies a proof against the text of a trusted policy. Both may have been mailed or pasted. A proof that was made
+ * without its envelope needs the argument `envelope`. Invalid input returns a reason, and never throws.
+ */
+declare function verifyProof(crypto: Crypto, proof: string, policy: string, envelope?: Uint8Array): ProofVerdict;
 
 /**
  * A session with the coordination service. Requests take effect in the order of the calls. While the
@@ -1404,85 +1486,6 @@ declare class CoordinationError extends Error {
     constructor(number: number, path?: string, detail?: string);
 }
 
-declare function generateSigner(algorithm: Signer['algorithm']): {
-    readonly signer: Signer;
-    readonly privateKeyPem: string;
-};
-
-declare const nodeCrypto: Crypto;
-
-/**
- * Creates a signer from a private key in PEM (`PRIVATE KEY` or `EC PRIVATE KEY`, not encrypted).
- * Throws unless it is an Ed25519 or P-256 key.
- */
-declare function signerFromPem(pem: string): Signer;
-
-type ReceiptVerdict = (Restarted & {
-    readonly ok: true;
-    readonly signatures: number;
-    readonly quorum: number;
-    readonly n: number;
-    /** The one under which the block was ordered. It says which faults the receipt withstands. */
-    readonly faultModel: FaultModel;
-    readonly block: BlockNumber;
-    readonly index: number;
-    /**
-     * `anyone`: the orderers did not check the signature of the transaction, so its creator may be
-     * forged.
-     */
-    readonly writers: ChannelConfig['settings']['writers'];
-    /** The agreed time of the block in ms since 1970; 0 if it has none. */
-    readonly timeMs: number;
-    /** The keys of the orderers, in PEM. If one is the creator, it has signed for a client. */
-    readonly ordererKeys: readonly string[];
-}) | Rejected;
-
-/**
- * Verifies a receipt against a trusted block 0 or anchor. `receipt` may be any JSON value: invalid input
- * returns a reason and never throws.
- */
-declare function verifyReceipt(crypto: Crypto, receipt: unknown, trusted: Uint8Array): ReceiptVerdict;
-
-type Checkpoint = {
-    /** The name of the log. */
-    readonly origin: string;
-    /** The number of transactions in the log, including config envelopes. */
-    readonly size: number;
-    readonly root: Uint8Array;
-};
-
-type CheckpointVerdict = (CosignedCheckpoint & {
-    readonly ok: true;
-}) | Rejected;
-
-type CosignedCheckpoint = Checkpoint & Restarted & {
-    /** The witnesses with a valid cosignature, by their names in the policy. */
-    readonly cosigners: readonly string[];
-};
-
-/**
- * Verifies a checkpoint against the text of a trusted policy. Both may have been mailed or pasted. Invalid input
- * returns a reason, and never throws.
- */
-declare function verifyCheckpoint(crypto: Crypto, checkpoint: string, policy: string): CheckpointVerdict;
-
-type ProofVerdict = (Place & Restarted & {
-    readonly ok: true;
-    readonly id: Digest;
-    readonly envelope: Uint8Array;
-    /** The bytes that were submitted in the envelope. */
-    readonly data: Uint8Array;
-    /** The agreed time of the block, in ms since 1970. */
-    readonly timeMs: number;
-    readonly checkpoint: CosignedCheckpoint;
-}) | Rejected;
-
-/**
- * Verifies a proof against the text of a trusted policy. Both may have been mailed or pasted. A proof that was made
- * without its envelope needs the argument `envelope`. Invalid input returns a reason, and never throws.
- */
-declare function verifyProof(crypto: Crypto, proof: string, policy: string, envelope?: Uint8Array): ProofVerdict;
-
 export type { BlockJson, ChainJson, ClusterJson, FaultModelJson, HeaderEventJson, HeaderJson, ItemJson, ListedTransactionJson, ProblemJson, TransactionJson };
 export { AbandonedBlockError };
 export type { BlockName };
@@ -1500,16 +1503,13 @@ export type { DataOptions };
 export type { SubmitOptions };
 export type { HistoryVerdict };
 export type { ClientOptions };
+export { readPass };
 export type { ProvenSubmission };
 export type { KeyQuery, ProvenTransaction };
 export type { Fetch };
 export { ProblemError };
 export type { TransactionStreamOptions };
 export type { TransactionQuery };
-export { CoordinationClient };
-export type { CoordinationOptions, CreateOptions, Lock, NodeChange, TransactionPart, WatchOptions };
-export { CoordinationError };
-export type { AclEntry, Stat };
 export { generateSigner, nodeCrypto as defaultCrypto, signerFromPem };
 export type { Crypto, PublicKey, Signer };
 export type { FaultModel };
@@ -1521,3 +1521,7 @@ export type { Checkpoint, CheckpointVerdict, CosignedCheckpoint };
 export { verifyCheckpoint };
 export type { ProofVerdict };
 export { verifyProof };
+export { CoordinationClient };
+export type { CoordinationOptions, CreateOptions, Lock, NodeChange, TransactionPart, WatchOptions };
+export { CoordinationError };
+export type { AclEntry, Stat };

@@ -1,54 +1,10 @@
 /**
- * What an application gets from the installed package, in Node: the client, what it needs to sign
- * transactions and to verify receipts, and the client of the coordination service. Nothing else is
- * public. `index.d.ts` is generated from this file.
+ * What an application gets from the main package, in Node: all of `client.ts`, and the client of the coordination
+ * service. Nothing else is public. `index.d.ts` is generated from these two files.
  */
 // biome-ignore-all lint/performance/noBarrelFile: the public interface of the package
+// biome-ignore-all lint/performance/noReExportAll: the main package has all that the client's has
 
-export type {
-  BlockJson,
-  ChainJson,
-  ClusterJson,
-  FaultModelJson,
-  HeaderEventJson,
-  HeaderJson,
-  ItemJson,
-  ListedTransactionJson,
-  ProblemJson,
-  TransactionJson,
-} from '../api/formats/json-types.ts';
-export { AbandonedBlockError } from '../client/abandoned-blocks.ts';
-export type { BlockName } from '../client/arguments.ts';
-export type { AsyncSigner } from '../client/async-signer.ts';
-export { signerFromKeyPair } from '../client/async-signer.ts';
-export type { StreamOptions } from '../client/block-stream.ts';
-export type {
-  ChainVerdict,
-  Trust,
-  VerifiedBlock,
-  VerifiedHeader,
-  VerifiedTransaction,
-} from '../client/chain-verifier.ts';
-export { ChainVerifier } from '../client/chain-verifier.ts';
-export { Client } from '../client/client.ts';
-export type {
-  AsyncEnvelopeOptions,
-  DecodedEnvelope,
-  EnvelopeOptions,
-} from '../client/create-envelope.ts';
-export { createEnvelope, createEnvelopeAsync, decodeEnvelope } from '../client/create-envelope.ts';
-export type { Credentials } from '../client/credentials.ts';
-export { createFetch } from '../client/credentials.ts';
-export type { DataOptions } from '../client/data-submission.ts';
-export type { SubmitOptions } from '../client/envelope-submission.ts';
-export type { HistoryVerdict } from '../client/history-check.ts';
-export type { ClientOptions } from '../client/options.ts';
-export type { ProvenSubmission } from '../client/proven-submission.ts';
-export type { KeyQuery, ProvenTransaction } from '../client/prover.ts';
-export type { Fetch } from '../client/request.ts';
-export { ProblemError } from '../client/request.ts';
-export type { TransactionStreamOptions } from '../client/streams.ts';
-export type { TransactionQuery } from '../client/transaction-lists.ts';
 export { CoordinationClient } from '../coordination/client/client.ts';
 export type {
   CoordinationOptions,
@@ -60,18 +16,4 @@ export type {
 } from '../coordination/client/types.ts';
 export { CoordinationError } from '../coordination/client/types.ts';
 export type { AclEntry, Stat } from '../coordination/wire/protocol.ts';
-export {
-  generateSigner,
-  nodeCrypto as defaultCrypto,
-  signerFromPem,
-} from '../ledger/crypto/node.ts';
-export type { Crypto, PublicKey, Signer } from '../ledger/crypto-interface.ts';
-export type { FaultModel } from '../ledger/fault-model.ts';
-export type { Receipt, ReceiptVerdict } from '../ledger/verify/receipt.ts';
-export { verifyReceipt } from '../ledger/verify/receipt.ts';
-export type { Reason, Rejected } from '../ledger/verify/rejection.ts';
-export type { OperatorRestart } from '../ledger/verify/restarts.ts';
-export type { Checkpoint, CheckpointVerdict, CosignedCheckpoint } from '../proofs/checkpoint.ts';
-export { verifyCheckpoint } from '../proofs/checkpoint.ts';
-export type { ProofVerdict } from '../proofs/proof.ts';
-export { verifyProof } from '../proofs/proof.ts';
+export * from './client.ts';

@@ -1,6 +1,6 @@
 /**
  * Other orderers as clients. A key may read a channel while the newest config of that channel lists it, or while it
- * shows an approved proposal that would list it. So these clients need no entry in `clients.json`.
+ * shows an approved proposal that would list it, or the pass of a member. So these clients need no entry in `clients.json`.
  */
 import type { Socket } from 'node:net';
 import { type ProvedKey, provedKeyOf } from '../http/key-handshakes.ts';
@@ -10,7 +10,7 @@ import { type Client, withIncludedRoles } from './roles.ts';
 /** A rate limit would slow down copying the chain. */
 const reader = { roles: withIncludedRoles(['reader']), requestsPerSecond: 0, isGuest: true };
 const orderer: Client = { ...reader, name: 'another orderer', isOrderer: true };
-const newcomer: Client = { ...reader, name: 'a new orderer' };
+const newcomer: Client = { ...reader, name: 'a guest of a member' };
 
 type Verdict = { readonly isAdmitted: boolean; readonly config: number; readonly atMs: number };
 

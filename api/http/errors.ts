@@ -210,6 +210,17 @@ const entries = {
     title: 'Internal error',
     remedy: 'Report this bug with the request id, which is also in the log of the orderer.',
   },
+  unverifiable: {
+    status: 501,
+    title: 'The sidecar cannot verify the answers of this route',
+    remedy: 'Ask an orderer, and take its answer as a claim.',
+  },
+  unconfirmed: {
+    status: 503,
+    title: 'Too few orderers have given the sidecar an answer that it can verify',
+    remedy:
+      'Retry. With `outcome: unknown`, the transaction may be ordered: repeat it with the same `Idempotency-Key`.',
+  },
   'pool-full': {
     status: 503,
     title: 'This orderer has no capacity for more transactions at the moment',

@@ -34,7 +34,7 @@ export function addBodyParser(app: App): void {
     if (route.method !== 'POST') return;
     const supported = bodyTypesOf(route.schema?.body);
     const checkRoom = (request: FastifyRequest): Problem | undefined =>
-      route.config?.role === 'writer'
+      route.config?.role === 'writer' && request.channel
         ? checkPool(app.api, request.channel.port, request.headers)
         : undefined;
     // The pool is checked before the body is read or even sent, too: that is most of the cost of a

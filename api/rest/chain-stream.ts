@@ -34,7 +34,7 @@ export type StreamRange = {
   readonly unchecked?: KnownBlock | undefined;
 };
 
-type StreamQuery = {
+export type StreamQuery = {
   readonly from: string;
   readonly index?: number;
   readonly until: string | undefined;
@@ -137,7 +137,7 @@ function notBefore<Read extends object>(
   return { ...format, skipBlocks };
 }
 
-const heartbeat = ': heartbeat\n\n';
+export const heartbeat = ': heartbeat\n\n';
 
 /** Yields the events as text. Each `yield` returns true if the client read the chunk in time. */
 export async function* streamChain<Read extends object>(

@@ -1,7 +1,12 @@
 /** What handlers and hooks find on the fastify instance, on a route and on a request. */
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import type { FastifyBaseLogger, FastifyInstance, FastifyTypeProvider } from 'fastify';
+import type {
+  FastifyBaseLogger,
+  FastifyInstance,
+  FastifyTypeProvider,
+  RouteOptions,
+} from 'fastify';
 import type { LimitFunction } from 'p-limit';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { AccessControl } from '../access/access-control.ts';
@@ -35,6 +40,8 @@ export type Api = {
   readonly retryAfter: RetryAfterScheduler;
   /** True if clients should not keep their connections: a request could meet the closing port. */
   readonly isClosing: () => boolean;
+  /** For a server without a ledger. It gives each route another handler, and keeps its path, schemas and checks. */
+  readonly replaceHandler: ((route: RouteOptions) => void) | undefined;
 };
 
 declare module 'fastify' {

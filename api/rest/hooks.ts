@@ -69,7 +69,7 @@ export function addCurrentHeaders(request: FastifyRequest, reply: FastifyReply):
     reply.header('verbatim-height', String(channel.port.certifiedHeight ?? channel.port.height));
 }
 
-/** Only the request of a new orderer may have to wait. */
+/** Only the request of a client with a proposal or a pass may have to wait. */
 function awaitAccess(
   request: FastifyRequest,
   reply: FastifyReply,

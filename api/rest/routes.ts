@@ -26,6 +26,7 @@ export async function allRoutes(app: App): Promise<void> {
   app.addHook('onRoute', (route) => {
     if (route.method === 'GET') route.method = ['GET', 'HEAD'];
     route.schema = { querystring: query({}), ...route.schema };
+    app.api.replaceHandler?.(route);
   });
   addRouteHooks(app);
   addBodyParser(app);
@@ -39,8 +40,10 @@ async function channelRoutes(app: App): Promise<void> {
   app.addHook('onRoute', (route) => {
     route.config = { ...route.config, isOfChannel: true };
   });
-  app.addHook('onRequest', rejectIf(findChannel));
-  addReadWaits(app);
+  if (app.api.replaceHandler === undefined) {
+    app.addHook('onRequest', rejectIf(findChannel));
+    addReadWaits(app);
+  }
   sendResults(app);
   app.register(submitRoutes);
   app.register(transactionListRoutes);

@@ -39,6 +39,7 @@ export type ServerOptions = {
   /** Default: plain HTTP. */
   readonly getTls?: HttpServerOptions['getTls'];
   readonly getKeys?: HttpServerOptions['getKeys'];
+  readonly replaceHandler?: Api['replaceHandler'];
 };
 
 /**
@@ -54,7 +55,8 @@ export function buildServer(port: Port, options: ServerOptions): FastifyInstance
       createHttpServer(limits, serve, {
         getTls: options.getTls,
         getKeys: options.getKeys,
-        accept: (socket, serveByNode) => submissions.accept(socket, serveByNode),
+        accept: (socket, serveByNode) =>
+          api.replaceHandler ? serveByNode(socket) : submissions.accept(socket, serveByNode),
       }),
     clientErrorHandler: (error, socket) => rejectOnSocket(error, socket, nextId()),
     genReqId: ({ headers }) => nextId(headers['x-request-id']),
@@ -104,6 +106,7 @@ function createApi(port: Port, options: ServerOptions): Api {
     streams: new Set(),
     retryAfter: new RetryAfterScheduler(),
     isClosing: () => channels.isStopping || isDraining?.() === true,
+    replaceHandler: options.replaceHandler,
   };
 }
 

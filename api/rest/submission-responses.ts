@@ -107,7 +107,7 @@ function rejectionProblem({ code, detail, id, place }: RejectedItem, limit?: num
     : problem(code, detail, extensions);
 }
 
-function refusedItemJson(index: number, { code, detail, extensions }: Problem): ItemJson {
+export function refusedItemJson(index: number, { code, detail, extensions }: Problem): ItemJson {
   const { id, block, outcome } = extensions as Pick<ItemJson, 'id' | 'block'> & {
     outcome?: 'unknown';
   };

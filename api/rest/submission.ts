@@ -31,6 +31,8 @@ export type Submission = {
   readonly lineNumbers?: readonly number[];
 };
 
+type SigningChannel = Pick<ChannelPort, 'envelopeBytesMax' | 'signForClient'>;
+
 export type SubmissionOptions = {
   readonly client: Client;
   readonly contentType: string;
@@ -47,7 +49,7 @@ export type SubmissionOptions = {
 
 /** A body of JSON may take several turns of the event loop. */
 export async function readSubmission(
-  channel: ChannelPort,
+  channel: SigningChannel,
   body: Uint8Array,
   options: SubmissionOptions,
 ): Promise<Submission | Problem> {
@@ -105,7 +107,7 @@ export function createPacer(): (cost: number) => Promise<void> | undefined {
 
 async function readInTurns(
   read: typeof readJson,
-  channel: ChannelPort,
+  channel: SigningChannel,
   body: Uint8Array,
   options: SubmissionOptions,
 ): Promise<Submission | Problem> {
@@ -126,7 +128,7 @@ async function readInTurns(
 
 /** The whole body, which may be a JSON document, is the data of one transaction. */
 async function readSingle(
-  channel: ChannelPort,
+  channel: SigningChannel,
   body: Uint8Array,
   options: SubmissionOptions,
 ): Promise<Submission | Problem> {
@@ -141,7 +143,7 @@ async function readSingle(
  * that spans lines, and those of its lines that are JSON by chance could never be taken back.
  */
 async function readLines(
-  channel: ChannelPort,
+  channel: SigningChannel,
   body: Uint8Array,
   options: SubmissionOptions,
 ): Promise<Submission | Problem> {
@@ -168,7 +170,7 @@ async function readLines(
  * the others.
  */
 async function readJson(
-  channel: ChannelPort,
+  channel: SigningChannel,
   body: Uint8Array,
   options: SubmissionOptions,
 ): Promise<Submission | Problem> {
@@ -203,7 +205,7 @@ async function readJson(
 
 /** Returns the envelope that this orderer makes of the data, or with a key the data itself. */
 async function readData(
-  channel: ChannelPort,
+  channel: SigningChannel,
   data: Uint8Array,
   { isRepeated }: SubmissionOptions,
   { index = 0, line, isJson }: { index?: number; line?: number; isJson?: boolean } = {},
@@ -219,7 +221,7 @@ async function readData(
 }
 
 export function signForClient(
-  channel: ChannelPort,
+  channel: SigningChannel,
   data: Uint8Array,
   nonce?: Uint8Array,
 ): Uint8Array | Problem {

@@ -25,6 +25,7 @@ import {
 import { readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { findInstalledConfig } from '../machine/orderer-folder.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
+import { findPass } from './pass.ts';
 
 export const ownAnchorFile = (home: string, channel: string): string =>
   withEnding(`${join(home, 'anchors')}/${encodeURIComponent(channel)}`, '.anchor');
@@ -73,6 +74,8 @@ export function findOwnAnchor(
 
 /** The root with which this machine has begun. */
 function findFirstRoot(channel: string | undefined, home: string): VerifiedConfig | undefined {
+  const ofPass = findPass()?.config;
+  if (ofPass && ofPass.channel === (channel ?? ofPass.channel)) return ofPass;
   if (channel === undefined) return readIfPresent(genesisFile(home));
   for (const file of rootFiles(channel, home)) {
     const root = readIfPresent(file);

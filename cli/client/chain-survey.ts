@@ -40,7 +40,7 @@ import {
   trustedBytes,
 } from './anchors.ts';
 import { channelOfUrl } from './connection.ts';
-import { findResponders } from './responders.ts';
+import { findListedMembers, findResponders } from './responders.ts';
 
 /**
  * The root of trust for the channel at these URLs. The block 0 on this machine counts as soon as one orderer has it.
@@ -172,7 +172,9 @@ export async function addMemberUrls(
 ): Promise<string[]> {
   // A single URL stands for no member: it may pass on the answer of one, so that this one is not asked.
   const asked = new Set(urls).size > 1 ? answers.map(({ id }) => id) : [];
-  const members = await findResponders(urls, config, config.settings.hardened, timeoutMs);
+  const found = await findResponders(urls, config, config.settings.hardened, timeoutMs);
+  const isAuditor = found.length === 0 && answers.length > 0;
+  const members = isAuditor ? await findListedMembers(urls[0]!, config, timeoutMs) : found;
   return [
     ...new Set([...urls, ...members.flatMap(({ id, url }) => (asked.includes(id) ? [] : url))]),
   ];

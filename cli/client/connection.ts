@@ -36,6 +36,7 @@ import {
 import { errorCode } from '../terminal/file-errors.ts';
 import { printRestart } from '../terminal/output.ts';
 import { findOwnAnchor, readAnchorFile, trustedBytes } from './anchors.ts';
+import { findPass } from './pass.ts';
 
 /** The value of `--channel`. Undefined stands for the channel in the URLs, or else the first one. */
 let selectedChannel: string | undefined;
@@ -57,16 +58,21 @@ export function withChannelOption(command: CommandUnknownOpts): CommandUnknownOp
 
 /** The base URLs of the selected channel. Earlier versions serve only the first channel. */
 export function ordererUrls(urls = networkUrls()): string[] {
+  const ofPass = findPass()?.config.channel;
+  if (ofPass && !channelInUrls())
+    return urls.map((url) => channelUrl(url, selectedChannel ?? ofPass));
   const implied = process.env['VERBATIM_API'] ? channelInUrls() : readNetwork()?.channel;
   const isInUrls = selectedChannel === implied;
   return urls.map((url) => channelUrl(url, isInUrls ? undefined : selectedChannel));
 }
 
-/** The URLs in `$VERBATIM_API`, separated by commas, else those of the network, else that of this machine. */
+/** The URLs in `$VERBATIM_API`, separated by commas, else those of the pass or the network, else that of this machine. */
 export function networkUrls(): string[] {
   const urls = process.env['VERBATIM_API'];
   const addresses = urls?.split(',').filter((address) => address.trim() !== '') ?? [];
   if (addresses.length > 0) return addresses.map(parseUrl);
+  const pass = findPass();
+  if (pass) return [...pass.orderers.keys()];
   const network = findNetwork(networkHome());
   if (network) return network.orderers.map((id) => apiUrl(network, id));
   const installed = findInstalledConfig(networkHome());
@@ -230,6 +236,7 @@ function explainRequestError(error: unknown): unknown {
 /** How to start orderers that do not respond. */
 function startAdvice(): string {
   const home = networkHome();
+  if (findPass()) return 'If orderers have moved or have new keys, ask your member for a new pass.';
   if (isMemberHome(home)) return memberAdvice;
   const isInstalled = !existsSync(networkFile(home)) && !process.env['VERBATIM_API'];
   const installed = isInstalled ? describeInstalled(home) : undefined;

@@ -45,6 +45,7 @@ import {
   tokenFile,
 } from '../network/home.ts';
 import { channelInUrls, networkUrls } from './connection.ts';
+import { findPass } from './pass.ts';
 
 /** The files that count if the environment has no credentials. */
 type CredentialFiles = { readonly token: string; readonly ca: string | undefined };
@@ -153,8 +154,12 @@ export function noteAddresses({ consenters, consortium }: NextConfig): void {
 
 /** The credentials to try at this URL, the most likely first. */
 export function credentialsAt(url: string): AnyCredentials[] {
+  const [origin, pass] = [originOf(url), findPass()];
+  if (pass)
+    return [
+      [...pass.orderers].find(([listed]) => originOf(listed) === origin)?.[1] ?? pass.credentials,
+    ];
   const { credentials, orderer } = own ?? { credentials: readCredentials() };
-  const origin = originOf(url);
   const tokenKey = identityOfToken(credentials.token);
   const usual = tokenKey ? { identity: tokenKey, certified: { ca: credentials.ca } } : credentials;
   if (

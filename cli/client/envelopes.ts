@@ -13,6 +13,7 @@ import { readingSettings } from '../terminal/file-errors.ts';
 import { findOwnAnchor } from './anchors.ts';
 import { channelInUrls } from './connection.ts';
 import { isBlank, readLines } from './lines.ts';
+import { findPass } from './pass.ts';
 
 /**
  * Maximum size of one request: within the limits of the API, and large enough that its overhead is
@@ -35,16 +36,22 @@ export type SignOptions = {
 /** Without a nonce, each envelope gets a new one, so the same data twice is two transactions. */
 export type SignData = (data: Uint8Array, nonce?: Uint8Array) => Uint8Array;
 
+export type WriterSigner = SignData & {
+  readonly identity: { readonly msp: string; readonly pem: string };
+};
+
 /** Returns a function that creates envelopes of type MESSAGE. */
 export function createEnvelopeSigner({
   key,
   identity,
   msp = defaultMsp(networkHome(), key),
   channel,
-}: SignOptions): SignData {
+}: SignOptions): WriterSigner {
   const home = networkHome();
   const name =
-    channel ?? channelInUrls() ?? (findNetwork(home) ?? findOwnAnchor(undefined, home))?.channel;
+    channel ??
+    channelInUrls() ??
+    (findPass()?.config ?? findNetwork(home) ?? findOwnAnchor(undefined, home))?.channel;
   if (name === undefined) {
     throw new Failure(
       'configuration',
@@ -59,7 +66,10 @@ export function createEnvelopeSigner({
     );
   }
   const signing = identity ?? { msp, signer: loadIdentity(key ?? keyFile(home, 'client')) };
-  return (data, nonce) => createEnvelope({ channel: name, ...signing, data, nonce });
+  const sign: SignData = (data, nonce) =>
+    createEnvelope({ channel: name, ...signing, data, nonce });
+  const pem = identity?.certificate ?? signing.signer.publicKeyPem;
+  return Object.assign(sign, { identity: { msp: signing.msp, pem } });
 }
 
 /** The identity of Hyperledger Fabric that `--msp-folder` and `--msp` name. */

@@ -59,6 +59,26 @@ export async function findResponders(
   return found.map(({ id, url, cluster }) => ({ id, url, cluster }));
 }
 
+/** The addresses in the config at which the members prove their numbers. An auditor may read that proof, and no report. */
+export async function findListedMembers(
+  url: string,
+  config: ChannelConfig,
+  timeoutMs = requestTimeoutMs,
+) {
+  const nonce = systemRuntime.nonce();
+  const listed = config.consenters.flatMap((member) =>
+    urlsOf(member, [], config, url).map((url) => ({ id: member.id, url })),
+  );
+  const claims = await Promise.all(
+    listed.map(({ url }) =>
+      httpSource(url)
+        .claim(nonce, AbortSignal.timeout(timeoutMs))
+        .catch(() => undefined),
+    ),
+  );
+  return listed.filter(({ id }, row) => provenId(config, nonce, claims[row]) === id);
+}
+
 async function identify(url: string, config: ChannelConfig, timeoutMs: number): Promise<Candidate> {
   const nonce = systemRuntime.nonce();
   const proving = httpSource(url).claim(nonce, AbortSignal.timeout(timeoutMs));

@@ -63,7 +63,7 @@ export async function* submitInputs(
  * An interrupted run may have left transactions that are in no block yet. Their data cannot be compared
  * before they are, so their repeats are sent again until the timeout.
  */
-async function submitGroup(
+export async function submitGroup(
   client: Client,
   group: readonly Uint8Array[],
   settings: SubmitSettings,

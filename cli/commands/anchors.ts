@@ -1,4 +1,4 @@
-/** `verbatim get anchor` and `verbatim verify anchor`. */
+/** `verbatim get anchor`, `verbatim get pass` and `verbatim verify anchor`. */
 import { Command } from 'commander';
 import { armoredBytesMax } from '../../base/armor.ts';
 import { configAt, configsUpTo, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
@@ -10,6 +10,7 @@ import { findOwnAnchor, readAnchorFile, trustedBytes } from '../client/anchors.t
 import { confirmChain } from '../client/chain-survey.ts';
 import { genesisOption, ordererUrls, readTrustedGenesis } from '../client/connection.ts';
 import { reportingRejection } from '../client/saved-files.ts';
+import { openSigner, signingCommand } from '../consortium/signer.ts';
 import { exampleHelp, integerParser, printRestarts } from '../terminal/output.ts';
 
 function describeAnchor(config: VerifiedConfig): string {
@@ -32,6 +33,16 @@ export const getAnchor = new Command('anchor')
     await new Promise((resolve) => process.stdout.write(encodeAnchor(config), resolve));
     console.error(describeAnchor(config));
     printRestarts(config, console.error);
+  });
+
+export const getPass = signingCommand('pass')
+  .description("print a file with which an application reads from all members' orderers")
+  .option('--days <n>', 'days until it expires', integerParser(1, 365), 90)
+  .addHelpText('after', exampleHelp('verbatim get pass > shop.pass'))
+  .action(async (flags) => {
+    const { config } = await confirmChain(ordererUrls(), { genesis: readTrustedGenesis() });
+    const { printPass } = await import('../consortium/pass.ts');
+    await printPass(config, flags.days, openSigner(flags));
   });
 
 export const verifyAnchor = new Command('anchor')

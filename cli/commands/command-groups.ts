@@ -19,6 +19,7 @@ export const commandGroups: CommandGroups = {
   submit: write,
   sign: write,
   keygen: write,
+  sidecar: () => import('./sidecar.ts'),
   get: read,
   tail: read,
   status: read,

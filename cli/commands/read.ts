@@ -39,7 +39,7 @@ import {
   printJson,
   printTable,
 } from '../terminal/output.ts';
-import { getAnchor } from './anchors.ts';
+import { getAnchor, getPass } from './anchors.ts';
 import { getCheckpoint, getPolicy, getProof } from './proofs.ts';
 
 const blockNames =
@@ -197,6 +197,7 @@ const get = new Command('get')
   .addCommand(withKeyLookUp(getReceipt))
   .addCommand(getEvidence)
   .addCommand(getAnchor)
+  .addCommand(getPass)
   .addCommand(getGenesis);
 
 const tail = new Command('tail')

@@ -5,25 +5,17 @@ import { exitCodes, Failure } from '../../base/failure.ts';
 import { toBase64 } from '../../base/text.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { channelOption } from '../client/connection.ts';
-import {
-  createEnvelopeSigner,
-  describeInput,
-  type Input,
-  loadMspIdentity,
-  readInputs,
-  type SignData,
-} from '../client/envelopes.ts';
+import { describeInput, type Input, readInputs } from '../client/envelopes.ts';
 import { parseIdempotencyKey } from '../client/key-look-up.ts';
 import { openSubmittingClient } from '../client/readers.ts';
 import type { Result } from '../client/repeated-inputs.ts';
 import { type FollowSettings, submitFollowed } from '../client/submit-followed.ts';
 import { submitInputs } from '../client/submit-inputs.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { clientMsp } from '../network/home.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 import { flushOutput } from '../terminal/flush.ts';
 import { exampleHelp, type FlagsOf, integerParser, printJson } from '../terminal/output.ts';
+import { createSigner, writerCommand } from './writer-options.ts';
 
 const keygen = new Command('keygen')
   .description('create a private key, and print the public key')
@@ -49,29 +41,11 @@ const keygen = new Command('keygen')
     process.stdout.write(signer.publicKeyPem);
   });
 
-/** Creates a command with the options that select the signing identity. */
-function signingCommand(name: string) {
-  return new Command(name)
-    .option('--key <file>', "private key in PEM (default: that of the network's client)")
-    .option(
-      '--msp-folder <folder>',
-      'MSP folder with the certificate and the key of an identity of Hyperledger Fabric',
-    )
-    .option(
-      '--msp <name>',
-      `MSP id, the organisation of the key (default: "${clientMsp}", or the member's name)`,
-    )
-    .addOption(channelOption())
-    .option('--allow-empty', 'create transactions without data from empty files and lines');
-}
-
-async function createSigner(flags: FlagsOf<typeof signingCommand>): Promise<SignData> {
-  const { mspFolder, key, msp } = flags;
-  if (mspFolder === undefined) return createEnvelopeSigner(flags);
-  if (key !== undefined)
-    throw new Failure('usage', 'Use either --key or --msp-folder, which contains a key.');
-  return createEnvelopeSigner({ ...flags, identity: await loadMspIdentity(mspFolder, msp) });
-}
+const signingCommand = (name: string) =>
+  writerCommand(name).option(
+    '--allow-empty',
+    'create transactions without data from empty files and lines',
+  );
 
 const sign = signingCommand('sign')
   .description('create a signed transaction, as JSON for curl')

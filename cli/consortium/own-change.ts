@@ -124,10 +124,15 @@ async function approve(proposal: Proposal, signer: MemberSigner): Promise<Propos
   return { ...proposal, approvals: [{ key: signer.publicKeyPem, signature }] };
 }
 
+/** Lets the key of this card read all channels. */
+export function signPass(config: NextConfig, card: Card, validMs: number, signer: MemberSigner) {
+  const part = { channel: config.channel, base: passBase, kind: 'own', card } as const;
+  return approve(draftChange([], [part], validMs), signer);
+}
+
 /** The orderers do not know the key of a new machine. The member's signature lets it read the configs. */
 async function fetchWithPass(root: NextConfig, card: Card, keyFile: string, signer: MemberSigner) {
-  const part = { channel: root.channel, base: passBase, kind: 'own', card } as const;
-  const proposal = await approve(draftChange([], [part], passValidMs), signer);
+  const proposal = await signPass(root, card, passValidMs, signer);
   const urls = otherUrls(root, findMember(root, card.name).orderer);
   useOrdererKey(keyFile, card.addresses.api, { urls, proposal });
   return fetchConfigs(undefined, Object.values(urls)).catch(

@@ -1,6 +1,5 @@
 /** `verbatim coordination start`: runs a gateway. */
 
-import { once } from 'node:events';
 import { Failure } from '../../base/failure.ts';
 import { formatAddress } from '../../base/text.ts';
 import { version } from '../../base/version.ts';
@@ -9,7 +8,7 @@ import type { Gateway, GatewayOptions } from '../../coordination/gateway/gateway
 import { runGateway } from '../../coordination/gateway/run-gateway.ts';
 import { jsonLog, type Log } from '../../orderer/observability/log.ts';
 import { setV8Flags } from '../../orderer/runtime/v8-flags.ts';
-import { errorCode } from '../terminal/file-errors.ts';
+import { explainListen, isLoopbackHost, waitForStopSignal } from '../terminal/listen.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { chainCommand, followerOptions, withVariables } from './chain-options.ts';
 import { type GatewayFiles, openGatewayFiles } from './gateway-files.ts';
@@ -56,19 +55,6 @@ async function gatewayOptions(
   };
 }
 
-/** Returns a handler for the failure of opening a port. */
-const explainListen =
-  ({ host, port }: Address, flag: string) =>
-  (error: Error): never => {
-    const code = errorCode(error.cause ?? error);
-    const advice = `Choose another one with ${flag}.`;
-    if (code === 'EADDRINUSE')
-      throw new Failure('configuration', `Port ${port} is in use. ${advice}`);
-    if (code === 'EADDRNOTAVAIL')
-      throw new Failure('configuration', `${host} is no address of this machine. ${advice}`);
-    throw error;
-  };
-
 async function start(flags: StartFlags): Promise<void> {
   checkFlags(flags);
   // A log on a full disk or a closed pipe must not end the gateway.
@@ -77,7 +63,7 @@ async function start(flags: StartFlags): Promise<void> {
   let gateway: Gateway | undefined;
   const files = openGatewayFiles(flags, log);
   setV8Flags();
-  const stopped = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name)));
+  const stopped = waitForStopSignal();
   // First: a large snapshot takes longer than a liveness probe waits.
   if (flags.operationsListen)
     await openOperations(flags.operationsListen, () => gateway?.view, files, log).catch(
@@ -107,7 +93,7 @@ function announce(gateway: Gateway, { host }: Address): void {
       console.error(
         'Warning: this channel has writers=anyone, so that an orderer can write as a gateway.',
       );
-    if (!/^(127\.|::1$|localhost$)/.test(host))
+    if (!isLoopbackHost(host))
       console.error(
         'Warning: clients on other machines have to trust this gateway and the network to it.',
       );

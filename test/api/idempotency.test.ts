@@ -177,3 +177,15 @@ t.test('idempotency: a remembered key of a pruned block gets its place', async (
   const pruned = { status: 410, code: 'pruned', outcome: 'unknown', id, block: { number: '1' } };
   t.match((await post(api, 'k', 'a')).json(), pruned);
 });
+
+t.test('idempotency: the loser of a race learns that its data may be ordered', async (t) => {
+  const api = createTestApi(t);
+  const { port } = api;
+  const send = async (body: string) => (await post(api, 'race', body, '?wait=certified')).json();
+  await send('first');
+  t.notMatch(await send('second'), { outcome: 'unknown' });
+  const find = port.main.findSignedForClient.bind(port.main);
+  port.main.findSignedForClient = async (nonce) =>
+    Object.assign((await find(nonce))!, { hasRivals: true });
+  t.match(await send('second'), { code: 'idempotency-conflict', outcome: 'unknown' });
+});

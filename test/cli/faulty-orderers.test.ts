@@ -11,6 +11,7 @@ import { requestFailure } from '../../cli/client/connection.ts';
 import { fetchNetworkStatus } from '../../cli/client/orderer-states.ts';
 import { openClient, openSubmittingClient } from '../../cli/client/readers.ts';
 import { isOrdering } from '../../cli/client/status-report.ts';
+import { submitInputs } from '../../cli/client/submit-inputs.ts';
 import { requestTimeoutMs } from '../../cli/network/health.ts';
 import { ProblemError } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -19,7 +20,7 @@ import { readGenesis } from '../../ledger/verify/audit.ts';
 import { makeEvidence } from '../../ledger/verify/evidence.ts';
 import { mockOrderers, problemResponse } from '../client/mock-orderers.ts';
 import { verbatim } from '../networks/command-line.ts';
-import { Writer } from '../support/fake-port.ts';
+import { transactionIdOf, Writer } from '../support/fake-port.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { TestCluster } from '../support/test-cluster.ts';
@@ -182,4 +183,46 @@ t.test('block 0: the one orderer with a fast link does not choose it', async (t)
     });
   }
   t.same((await findRoot(urls)).hash, whole.config.hash);
+});
+
+/** Submits one line without block 0 and the right to read. Orderer 1 gives the first answer, and the others the second. */
+async function submitBlindly(t: Test, ...answers: readonly [lie: Answer, truth: Answer]) {
+  const { urls, lie } = await mockOrderers(t, [short, short, short, short]);
+  process.env['VERBATIM_API'] = urls.join();
+  const envelope = new Writer().envelope('a');
+  for (const id of [1, 2, 3, 4]) {
+    lie(id, /./, () => problemResponse(401, 'no-credentials'));
+    lie(id, /transactions/, () => answers[Math.min(1, id - 1)]!(transactionIdOf(envelope)));
+  }
+  const input = { data: Uint8Array.of(1), name: 'log', fileIndex: 0, line: 1 };
+  const settings = { wait: 'certified', timeout: 1, lines: true, idempotencyKey: 'log' } as const;
+  const results = submitInputs(await openSubmittingClient(), [input], () => envelope, settings);
+  return (await results.next()).value[1];
+}
+
+type Answer = (id: string) => Response;
+
+t.test('submit: without block 0, one orderer invents no place', async (t) => {
+  const placeIn =
+    (number: string): Answer =>
+    (id) =>
+      Response.json({ id, status: 'certified', block: { number, index: 0 } });
+  t.match(await submitBlindly(t, placeIn('77'), placeIn('2')), { block: { number: '2' } });
+});
+
+t.test('submit: one orderer adds no block to a true rejection', async (t) => {
+  const rejectWith =
+    (more: object): Answer =>
+    (id) =>
+      Response.json(
+        { status: 403, code: 'not-a-writer', detail: '', id, ...more },
+        { status: 403 },
+      );
+  const result = await submitBlindly(
+    t,
+    rejectWith({ block: {}, outcome: 'unknown' }),
+    rejectWith({}),
+  );
+  t.match(result, { status: 403, problem: { code: 'not-a-writer' } });
+  t.notOk(result.block ?? result.problem.outcome);
 });

@@ -16,10 +16,14 @@ import {
 import { submitInputs } from '../../cli/client/submit-inputs.ts';
 import { followerOptions } from '../../cli/coordination/chain-options.ts';
 import { genesisFile, networkHome } from '../../cli/network/home.ts';
+import { rootOf } from '../../client/light/configs.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
+import { concat, toUtf8 } from '../../ledger/protobuf.ts';
+import { makeEvidence } from '../../ledger/verify/evidence.ts';
 import { mockOrderers, problemResponse, urlOf } from '../client/mock-orderers.ts';
+import { members } from '../support/model-chain.ts';
 import { TwinChain } from '../support/twin-chain.ts';
 
 const backup = new TwinChain({ hardened: true }).extend();
@@ -95,6 +99,14 @@ t.test('single URL: an orderer is not believed after it has hidden its config', 
   await t.rejects(readLatest());
 });
 
+t.test('single URL: an auditor, who may read no report, finds the other members', async (t) => {
+  const { lie, urls: all } = await serve(t, current);
+  const warnings = t.capture(console, 'error');
+  for (const id of [1, 2, 3, 4]) lie(id, /cluster/, () => problemResponse(403, 'not-a-reader'));
+  t.same(await findGatewayOrderers(urls, backup.genesis), all);
+  t.same(warnings.args(), []);
+});
+
 t.test('single URL: a proxy does not take the place of a member', async (t) => {
   const { handlers, lie } = await serve(t, current);
   const proxy = 'http://proxy.invalid';
@@ -163,7 +175,8 @@ for (const [name, served, submitted, sendBlock, status, warning] of [
     const inputs = Readable.from([{ data: parseHeaders(parseEnvelope(envelope)!.payload)!.data }]);
     const client = await openSubmittingClient();
     const results = submitInputs(client, inputs, () => envelope, { wait: 'certified', timeout: 1 });
-    t.match((await results.next()).value[1], { id, status });
+    if (status === 200) t.match((await results.next()).value[1], { id, status });
+    else await t.rejects(results.next(), { message: new RegExp(`outcome is unknown.*${id}`, 's') });
     t.match(warnings.args().join(), warning);
   });
 
@@ -194,12 +207,12 @@ t.test('single URL: an orderer omits nothing while the others have all blocks', 
   t.equal(await listPlaces(), '0123');
 });
 
-t.test('single URL: an orderer with two addresses does not confirm its own forgery', async (t) => {
+t.test('single URL: an orderer with two addresses cannot forge a list', async (t) => {
   const { lie, handlers } = await mockOrderers(t, [current, current, current]);
   lie(1, /transactions/, () => Response.json([{ id: 'false', index: 0, block: { number: '1' } }]));
   handlers.set('http://proxy.invalid', handlers.get(urlOf(1))!);
   setVariable(t, 'VERBATIM_API', 'http://proxy.invalid');
-  await t.rejects(listPlaces(), /not at the place/);
+  t.equal(await listPlaces(), '0123');
 });
 
 t.test('single URL: evidence is read from a forked chain, and without any config', async (t) => {
@@ -207,13 +220,19 @@ t.test('single URL: evidence is read from a forked chain, and without any config
   const [left, right] = [backup.fork().reconfigure(), backup.fork().extend().reconfigure()];
   const { lie } = await mockOrderers(t, [left, left, right, right]);
   writeFileSync(genesisFile(networkHome()), backup.genesis);
-  for (const consenter of [1, 4])
-    lie(consenter, /evidence/, () =>
-      Response.json([{ consenter, statements: [], members: { blocks: [] } }]),
-    );
+  const { hash } = rootOf(nodeCrypto, backup.genesis);
+  const evidenceOf = (id: number, signer = members[id - 1]!.signer) => {
+    const [a, b] = ['a', 'b'].map((content) => {
+      const signed = concat([toUtf8('verbatim/new-view/1'), hash, toUtf8(`view${content}`)]);
+      return { signed, signature: signer.sign(signed) };
+    });
+    return makeEvidence(id, 'new-view', [a!, b!], 0);
+  };
+  lie(1, /evidence/, () => Response.json([evidenceOf(1)]));
+  lie(4, /evidence/, () => Response.json([evidenceOf(4), evidenceOf(2, members[3]!.signer)]));
   const read = async () =>
     (await (await openEvidenceClient()).evidence()).map(({ consenter }) => consenter);
-  t.same(await read(), [1, 4]);
+  t.same(await read(), [1, 4], 'the false item is left out');
   lie(1, /claim/, () => problemResponse(500, 'internal'));
   t.same(await read(), [1]);
 });

@@ -20,7 +20,7 @@ export const changingNoFiles = `
   network clients list, fabric network status, fabric network kill, fabric network logs, fabric network env,
   fabric network clients list, sign, status, probe, counter show, rdma devices, rdma check,
   get block, get header, get transactions, get tx, get receipt, get evidence, get genesis, get anchor, get proof,
-  get checkpoint, get policy, verify receipt, verify evidence, verify block, verify chain, verify anchor, verify proof,
+  get pass, sidecar, get checkpoint, get policy, verify receipt, verify evidence, verify block, verify chain, verify anchor, verify proof,
   propose network, propose add, propose remove, propose replace, propose key, propose members, propose channel,
   propose writers add, propose writers remove, propose settings, propose restart,
   coordination ls, coordination get, coordination set, coordination create, coordination rm, coordination stat,

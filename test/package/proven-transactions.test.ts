@@ -82,7 +82,7 @@ t.test(
     const swapping = clientWith((url, init) =>
       fetch(url.replace(/(?<=transactions\/)\w{64}/, transactionIdOf(other)), init as RequestInit),
     );
-    await t.rejects(swapping.findByKey(order), /receipt .*another transaction/);
+    await t.rejects(swapping.findByKey(order), /not at the place/);
 
     const { payload } = parseEnvelope(createEnvelope({ channel: 'main', ...order }))!;
     main.extend(encodeEnvelope(payload, new Uint8Array(64).fill(1)));

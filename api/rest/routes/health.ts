@@ -40,7 +40,7 @@ export async function healthRoutes(app: App): Promise<void> {
 }
 
 /** The checks name other orderers and their faults, so only readers see them. */
-function healthResponse(checks: HealthJson['checks'], showsChecks = true): HttpResponse {
+export function healthResponse(checks: HealthJson['checks'], showsChecks = true): HttpResponse {
   const passes = Object.values(checks).every(({ status }) => status === 'pass');
   const body: HealthJson = { status: passes ? 'pass' : 'fail', checks: showsChecks ? checks : {} };
   const headers = passes ? noStore : { ...noStore, 'retry-after': '1' };

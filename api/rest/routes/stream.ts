@@ -7,7 +7,6 @@ import { isProblem } from '../../http/errors.ts';
 import { formatId } from '../../http/event-stream.ts';
 import { eventsType } from '../../http/media-types.ts';
 import { compactText } from '../../http/responses.ts';
-import type { ChannelPort } from '../../port.ts';
 import type { BlockView, ParsedBlock, TransactionDetail } from '../block-cache.ts';
 import { type EventFormat, openStream } from '../chain-stream.ts';
 import type { App } from '../context.ts';
@@ -108,13 +107,14 @@ export async function streamRoutes(app: App): Promise<void> {
       const { creator, type, decode } = request.query;
       const options = { creator, type, decode, hasPlace: true };
       const scan = new TransactionScan(app.api.crypto.sha256, options);
-      return openStream(request, request.query, transactionEvents(request.channel.port, scan));
+      const skipBlocks = (from: number) => scan.skipBlocks(request.channel.port, from);
+      return openStream(request, request.query, { ...transactionEvents(scan), skipBlocks });
     },
   });
 }
 
 /** A config block comes whole: it names the consenters that sign the following headers. */
-const headerEvents: EventFormat<HeaderEventJson> = {
+export const headerEvents: EventFormat<HeaderEventJson> = {
   hasIndexes: false,
   async read(blockCache, number) {
     const head = await blockCache.readHead(number);
@@ -129,9 +129,8 @@ const headerEvents: EventFormat<HeaderEventJson> = {
 };
 
 /** A block ends with its position as an id, so that a client without matches advances, too. */
-const transactionEvents = (port: ChannelPort, scan: TransactionScan): EventFormat<ParsedBlock> => ({
+export const transactionEvents = (scan: TransactionScan): EventFormat<ParsedBlock> => ({
   hasIndexes: true,
-  skipBlocks: (from) => scan.skipBlocks(port, from),
   read: (blockCache, number) => blockCache.read(number),
   async events(block, from, positionOf) {
     const known = knownBlock(block.head.header);

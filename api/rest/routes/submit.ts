@@ -88,26 +88,34 @@ export type SubmitRequest = Pick<FastifyRequest, 'channel' | 'client' | 'socket'
   readonly body: Uint8Array;
 };
 
-export async function handleSubmit(
-  api: Api,
-  head: SubmitHead,
-  request: SubmitRequest,
-): Promise<HttpResponse | Problem> {
-  const { query, headers } = head;
-  const { channel, client, body, getSignal } = request;
+/** What the body contains, and its idempotency key. */
+export function readSubmitHead({ query, headers }: SubmitHead) {
   const contentType = mediaTypeOf(headers['content-type']);
   if (query.sign !== undefined && contentType === envelopesType)
     return schemaProblem('sign', `does not apply to ${envelopesType}, which are signed`);
   const key = parseIdempotencyKey(headers['idempotency-key']);
   if (typeof key === 'object') return key;
+  return { contentType, key, isData: query.sign !== undefined || contentType === textType };
+}
+
+export async function handleSubmit(
+  api: Api,
+  head: SubmitHead,
+  request: SubmitRequest,
+): Promise<HttpResponse | Problem> {
+  const { query } = head;
+  const { channel, client, body, getSignal } = request;
+  const form = readSubmitHead(head);
+  if (isProblem(form)) return form;
+  const { key } = form;
   // A duplicate is compared with the envelope in its block, and the ledger may get that block a moment after
   // its certificate. A request with `timeout=0` cannot wait for it later, so it waits now.
   if (query.timeout === 0) await waitForCertifiedBlocks(channel, getSignal);
 
   const submission = await readSubmission(channel.port, body, {
     client,
-    contentType,
-    isData: query.sign !== undefined || contentType === textType,
+    contentType: form.contentType,
+    isData: form.isData,
     isRepeated:
       key === undefined ? undefined : (index) => isRepeated({ api, channel, client }, key, index),
     itemsMax: api.limits.itemsMax,

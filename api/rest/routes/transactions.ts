@@ -185,10 +185,10 @@ async function readTransaction(
   return jsonResponse(body, block?.hash === undefined ? noStore : noCache);
 }
 
-function decodedResponse(
+export function decodedResponse(
   { sha256 }: Crypto,
   names: Names,
-  { block, index }: CertifiedTransaction,
+  { block, index }: Pick<CertifiedTransaction, 'block' | 'index'>,
   decode: Decoding,
 ): HttpResponse | Problem {
   const { content, data } = contentAt(sha256, block, index);
@@ -223,7 +223,7 @@ const keyParameters = {
   line: integerParameter('With `identity`: the line of `verbatim submit --lines`', 0, numberMax, 0),
 };
 
-type KeyQuery = ValuesOf<typeof keyParameters>;
+export type KeyQuery = ValuesOf<typeof keyParameters>;
 
 /** `client`: the name to which the key belongs, if an orderer has signed for a client with credentials. */
 type Found = { readonly id: string; readonly client?: string };

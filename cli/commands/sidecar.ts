@@ -1,0 +1,53 @@
+/** `verbatim sidecar`: gives an application in any language the protection of the client library. */
+import { Failure } from '../../base/failure.ts';
+import { Client } from '../../client/client.ts';
+import { rootOf } from '../../client/light/configs.ts';
+import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
+import { readToken } from '../../orderer/files/tls-files.ts';
+import { genesisOption, ordererUrls, readTrustedGenesis } from '../client/connection.ts';
+import { findGatewayOrderers } from '../client/readers.ts';
+import { parseOperationsListen } from '../coordination/gateway-flags.ts';
+import { explainListen, isLoopbackHost, waitForStopSignal } from '../terminal/listen.ts';
+import { exampleHelp, printRestart } from '../terminal/output.ts';
+import { createSigner, writerCommand } from './writer-options.ts';
+
+/** An application soon learns that too few orderers answer, and decides itself how long it goes on. */
+const retryMs = 10_000;
+
+const sidecar = writerCommand('sidecar')
+  .description(
+    "serve the orderers' routes to an application: sign its data, and verify each answer",
+  )
+  .addOption(genesisOption())
+  .option('--listen <address>', 'its address (default: 127.0.0.1:8000)', parseOperationsListen)
+  .option('--token-file <file>', 'the token that requests must have; needed unless on loopback')
+  .option('--hosts <names...>', 'sites whose pages may use it, as in the setting api.hosts')
+  .addHelpText('after', exampleHelp('verbatim sidecar --listen 127.0.0.1:8000'))
+  .action(async (flags) => {
+    const { listen = { host: '127.0.0.1', port: 8000 }, tokenFile, hosts = [] } = flags;
+    if (tokenFile === undefined && !isLoopbackHost(listen.host))
+      throw new Failure(
+        'usage',
+        `Whoever reaches ${listen.host} could sign with your key. Name a token with --token-file, or listen on 127.0.0.1.`,
+      );
+    const token = tokenFile === undefined ? undefined : readToken(tokenFile);
+    const genesis = readTrustedGenesis(flags.genesis);
+    const { channel } = rootOf(crypto, genesis);
+    const sign = await createSigner({ ...flags, channel });
+    const orderers = await findGatewayOrderers([...new Set(ordererUrls())], genesis);
+    const trust = { crypto, genesis };
+    const client = new Client({ orderers, trust, retryMs, onRestart: printRestart });
+    const { buildSidecar } = await import('../sidecar/server.ts');
+    const app = buildSidecar({ client, channel, sign, token, hosts });
+    // A log on a full disk or a closed pipe must not end the sidecar.
+    process.stderr.on('error', () => {});
+    const stopped = waitForStopSignal();
+    const url = await app.listen(listen).catch(explainListen(listen, '--listen'));
+    console.log(
+      `Sidecar of ${channel} at ${url}, with ${orderers.length} orderers. Ctrl-C stops it.`,
+    );
+    await stopped;
+    await app.close();
+  });
+
+export const commands = [sidecar];

@@ -1,0 +1,66 @@
+/**
+ * What an application gets from the package `@verbatim-bft/client`, in Node: the client, and what it needs to sign
+ * transactions and to verify proofs.
+ */
+// biome-ignore-all lint/performance/noBarrelFile: the public interface of the package
+
+export type {
+  BlockJson,
+  ChainJson,
+  ClusterJson,
+  FaultModelJson,
+  HeaderEventJson,
+  HeaderJson,
+  ItemJson,
+  ListedTransactionJson,
+  ProblemJson,
+  TransactionJson,
+} from '../api/formats/json-types.ts';
+export { AbandonedBlockError } from '../client/abandoned-blocks.ts';
+export type { BlockName } from '../client/arguments.ts';
+export type { AsyncSigner } from '../client/async-signer.ts';
+export { signerFromKeyPair } from '../client/async-signer.ts';
+export type { StreamOptions } from '../client/block-stream.ts';
+export type {
+  ChainVerdict,
+  Trust,
+  VerifiedBlock,
+  VerifiedHeader,
+  VerifiedTransaction,
+} from '../client/chain-verifier.ts';
+export { ChainVerifier } from '../client/chain-verifier.ts';
+export { Client } from '../client/client.ts';
+export type {
+  AsyncEnvelopeOptions,
+  DecodedEnvelope,
+  EnvelopeOptions,
+} from '../client/create-envelope.ts';
+export { createEnvelope, createEnvelopeAsync, decodeEnvelope } from '../client/create-envelope.ts';
+export type { Credentials } from '../client/credentials.ts';
+export { createFetch } from '../client/credentials.ts';
+export type { DataOptions } from '../client/data-submission.ts';
+export type { SubmitOptions } from '../client/envelope-submission.ts';
+export type { HistoryVerdict } from '../client/history-check.ts';
+export type { ClientOptions } from '../client/options.ts';
+export { readPass } from '../client/pass.ts';
+export type { ProvenSubmission } from '../client/proven-submission.ts';
+export type { KeyQuery, ProvenTransaction } from '../client/prover.ts';
+export type { Fetch } from '../client/request.ts';
+export { ProblemError } from '../client/request.ts';
+export type { TransactionStreamOptions } from '../client/streams.ts';
+export type { TransactionQuery } from '../client/transaction-lists.ts';
+export {
+  generateSigner,
+  nodeCrypto as defaultCrypto,
+  signerFromPem,
+} from '../ledger/crypto/node.ts';
+export type { Crypto, PublicKey, Signer } from '../ledger/crypto-interface.ts';
+export type { FaultModel } from '../ledger/fault-model.ts';
+export type { Receipt, ReceiptVerdict } from '../ledger/verify/receipt.ts';
+export { verifyReceipt } from '../ledger/verify/receipt.ts';
+export type { Reason, Rejected } from '../ledger/verify/rejection.ts';
+export type { OperatorRestart } from '../ledger/verify/restarts.ts';
+export type { Checkpoint, CheckpointVerdict, CosignedCheckpoint } from '../proofs/checkpoint.ts';
+export { verifyCheckpoint } from '../proofs/checkpoint.ts';
+export type { ProofVerdict } from '../proofs/proof.ts';
+export { verifyProof } from '../proofs/proof.ts';
