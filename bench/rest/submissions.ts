@@ -1,7 +1,11 @@
 /** The requests that submit lists of transactions to orderers, and their responses. */
 
 import type { ItemJson } from '../../api/formats/json-types.ts';
-import { type HttpResponse, headerIn, ResponseReader } from '../../client/http-response.ts';
+import {
+  type HttpResponse,
+  headerIn,
+  ResponseReader,
+} from '../../coordination/connection/http-response.ts';
 import { openSocket } from '../harness/load.ts';
 import {
   type Connection,

@@ -6,8 +6,8 @@
 import { messageOf } from '../../base/attempt.ts';
 import { Scheduler } from '../../client/light/scheduler.ts';
 import type { Source } from '../../client/light/source.ts';
-import type { NodeConnection } from '../../client/node-connection.ts';
 import { systemRuntime } from '../../client/system-runtime.ts';
+import type { NodeConnection } from '../connection/node-connection.ts';
 import { escapeControls, type Log } from './log.ts';
 
 export type OrdererConnection = Pick<

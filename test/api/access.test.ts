@@ -15,7 +15,6 @@ import { RequestCounter } from '../../api/access/request-counter.ts';
 import { type Role, roles } from '../../api/access/roles.ts';
 import type { OpenApiDocument } from '../../api/pages/reference/document.ts';
 import { Client } from '../../client/client.ts';
-import { NodeConnection } from '../../client/node-connection.ts';
 import { createOperationsServer } from '../../orderer/host/operations/operations-server.ts';
 import { damage } from '../support/damage.ts';
 import { Writer } from '../support/fake-port.ts';
@@ -312,10 +311,6 @@ t.test(
     await t.rejects(new Client({ orderers: [url] }).chain(), { code: 'no-credentials' });
     const reader = new Client({ orderers: [url], token: 'reader' });
     await t.rejects(reader.submitData(Buffer.from('a')), { code: 'not-a-writer' });
-    state.policy = policyOf(testClients);
-    const connection = new NodeConnection(url, 'main', { token: 'writer' });
-    t.teardown(() => connection.close());
-    await t.resolves(connection.submit(writer.envelope('c')));
   },
 );
 

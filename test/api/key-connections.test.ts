@@ -16,7 +16,6 @@ import {
   identityOfToken,
   keyTokenPrefix,
 } from '../../client/key-connection.ts';
-import { NodeConnection } from '../../client/node-connection.ts';
 import type { Fetch, FetchInit } from '../../client/request.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
@@ -103,9 +102,6 @@ t.test(
     t.equal(await ask(createFetch({ token, ca }), url), 200);
     t.match(await ask(createKeyFetch({ identity, certified: {} }), url), /VERIFY|CERT/);
     t.equal(await ask(createFetch({ ca, ...authority.issue('key:00', []) }), url), 401);
-    const gateway = new NodeConnection(url, 'main', credentials);
-    t.equal(await gateway.submit(Uint8Array.of(1)).catch(({ problem }) => problem.status), 400);
-    gateway.close();
     api.state.policy = policyOf(testClients);
     t.equal(await ask(createKeyFetch(credentials), url), 401);
   },

@@ -14,15 +14,14 @@ import t, { type Test } from 'tap';
 import type { Limits } from '../../api/http/limits.ts';
 import { Client } from '../../client/client.ts';
 import { type Credentials, createFetch } from '../../client/credentials.ts';
-import { NodeConnection } from '../../client/node-connection.ts';
-import { type FakeOptions, Writer } from '../support/fake-port.ts';
+import type { FakeOptions } from '../support/fake-port.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
+
 import { until } from '../support/until.ts';
 import { bearer, startGuardedApi } from './guarded-api.ts';
 
 const authority = new TestAuthority();
 const ca = authority.certificate;
-const writer = new Writer();
 const warnings: Error[] = [];
 process.on('warning', (warning) => warnings.push(warning));
 
@@ -120,18 +119,6 @@ t.test('mutual TLS: a resumed session has the client of its first handshake', as
   t.equal(await statusAfterResumption(), '401');
   t.equal(await statusAfterResumption(new TestAuthority().issue('audit.example.com')), '401');
   t.equal(await statusAfterResumption(authority.issue('audit.example.com')), '200');
-});
-
-t.test('TLS: the connection of a gateway submits and follows', async (t) => {
-  const { url } = await start(t);
-  const connection = new NodeConnection(url, 'main', { ca, token: 'writer' });
-  t.teardown(() => connection.close());
-  const blocks: Uint8Array[] = [];
-  const stop = connection.follow(1, { onBlock: (bytes) => blocks.push(bytes), onEnd: t.error });
-  await connection.submit(writer.envelope('a'));
-  await until(() => blocks.length === 1);
-  stop();
-  t.equal((await connection.blocks(0, 5, new AbortController().signal)).length, 2);
 });
 
 t.test('HTTP/2: submissions, reads, problems and large responses', async (t) => {

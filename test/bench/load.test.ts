@@ -4,7 +4,11 @@ import { type AddressInfo, createServer as createTcpServer, type Server } from '
 import { buffer } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { createSubmissionSender, prepareSubmission } from '../../bench/rest/submissions.ts';
-import { type HttpResponse, headerIn, ResponseReader } from '../../client/http-response.ts';
+import {
+  type HttpResponse,
+  headerIn,
+  ResponseReader,
+} from '../../coordination/connection/http-response.ts';
 
 const response = (status: string, body: string, ...headers: string[]): string =>
   [`HTTP/1.1 ${status}`, ...headers, `Content-Length: ${body.length}`, '', body].join('\r\n');

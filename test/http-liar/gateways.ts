@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { mkdtempSync } from 'node:fs';
 import { clientMsp, keyFile } from '../../cli/network/home.ts';
-import { NodeConnection } from '../../client/node-connection.ts';
 import { CoordinationClient } from '../../coordination/client/client.ts';
+import { NodeConnection } from '../../coordination/connection/node-connection.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';

@@ -1,10 +1,10 @@
 /** Reads `/blocks/stored/stream` of one orderer, and hands each block over in the read that completes it. */
 import type { Socket } from 'node:net';
-import { empty, readVarint } from '../ledger/protobuf.ts';
+import type { AnyCredentials } from '../../client/key-connection.ts';
+import { ResponseError } from '../../client/request.ts';
+import { empty, readVarint } from '../../ledger/protobuf.ts';
 import { toFailure } from './http-response.ts';
 import { beginRequest, openHttpSocket } from './http-socket.ts';
-import type { AnyCredentials } from './key-connection.ts';
-import { ResponseError } from './request.ts';
 import { StreamedResponse } from './streamed-response.ts';
 
 /** Above the largest block of any channel. */

@@ -3,11 +3,15 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import t from 'tap';
-import { NodeConnection } from '../../client/node-connection.ts';
+import { keyNamePrefix } from '../../api/access/client-list.ts';
+import { createRandomIdentity } from '../../client/key-connection.ts';
+import { NodeConnection } from '../../coordination/connection/node-connection.ts';
 import { encodeList } from '../../ledger/envelope.ts';
+import { policyOf, startGuardedApi, testClients } from '../api/guarded-api.ts';
 import { Writer } from '../support/fake-port.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 import { startTestApi } from '../support/test-api.ts';
+import { TestAuthority } from '../support/test-certificates.ts';
 import { until } from '../support/until.ts';
 
 const writer = new Writer();
@@ -41,6 +45,39 @@ t.test('node connection: reads stored blocks, then new ones, and submits', async
   await app.close();
   await until(() => ended.errors.length > 0);
   t.strictSame(stopped.errors, []);
+});
+
+t.test('node connection: is admitted by a token, over TLS, and by a key', async (t) => {
+  const authority = new TestAuthority();
+  const ca = authority.certificate;
+  const tls = { ...authority.issue('server', ['localhost']), clientCa: ca };
+  const [identity, serverIdentity] = [createRandomIdentity(), createRandomIdentity()];
+  const plain = await startGuardedApi(t);
+  const secure = await startGuardedApi(
+    t,
+    {},
+    { getTls: () => tls, getKeys: () => [serverIdentity] },
+  );
+  const gateway = { roles: ['reader', 'writer'], commonName: keyNamePrefix + identity.id } as const;
+  secure.state.policy = policyOf({ ...testClients, gateway });
+  const secureUrl = `https://localhost:${secure.tcpPort}`;
+  for (const [api, connection] of [
+    [plain, new NodeConnection(plain.url, 'main', { token: 'writer' })],
+    [secure, new NodeConnection(secureUrl, 'main', { ca, token: 'writer' })],
+    [secure, new NodeConnection(secureUrl, 'main', { identity, certified: { ca } })],
+  ] as const) {
+    const { height } = api.port.main;
+    const { blocks, errors, stop } = follow(connection, height);
+    await connection.submit(writer.envelope('a'));
+    await until(() => blocks.length + errors.length > 0);
+    stop();
+    t.strictSame(errors, []);
+    t.equal((await connection.blocks(0, 5, new AbortController().signal)).length, height + 1);
+    connection.close();
+  }
+  const stranger = new NodeConnection(plain.url, 'main');
+  t.teardown(() => stranger.close());
+  await t.rejects(stranger.submit(writer.envelope('b')), { code: 'no-credentials' });
 });
 
 t.test('node connection: a stream has one subscription for all of its blocks', async (t) => {

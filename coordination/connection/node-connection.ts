@@ -1,13 +1,13 @@
 /**
- * A connection to one orderer, for programs in Node that submit a transaction and read a block every
- * few milliseconds: `fetch` takes several times the CPU for each. It repeats and verifies nothing.
+ * A gateway's connection to one orderer. A gateway submits a transaction and reads a block every few
+ * milliseconds, and `fetch` takes several times the CPU for each. It repeats and verifies nothing.
  */
 
+import { type HttpSource, httpSource } from '../../client/http-source.ts';
+import { type AnyCredentials, fetchWith } from '../../client/key-connection.ts';
+import { type Fetch, readBody } from '../../client/request.ts';
 import { toFailure } from './http-response.ts';
-import { type HttpSource, httpSource } from './http-source.ts';
-import { type AnyCredentials, fetchWith } from './key-connection.ts';
 import { PostSocket } from './post-socket.ts';
-import { type Fetch, readBody } from './request.ts';
 import { type BlockListener, StoredStream } from './stored-stream.ts';
 
 const responseBytesMax = 1 << 16;

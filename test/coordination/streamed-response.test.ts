@@ -1,6 +1,9 @@
 import t from 'tap';
-import { ResponseReader } from '../../client/http-response.ts';
-import { StreamedResponse, type StreamState } from '../../client/streamed-response.ts';
+import { ResponseReader } from '../../coordination/connection/http-response.ts';
+import {
+  StreamedResponse,
+  type StreamState,
+} from '../../coordination/connection/streamed-response.ts';
 
 /** All pieces lie in the same memory, as those of a socket do. */
 function readInPieces(text: string, pieceBytes: number) {
