@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { writerNonceOf } from '../../api/formats/idempotency-keys.ts';
 import { toHex } from '../../base/text.ts';
 import { rootOf } from '../../client/light/configs.ts';
 import { requireValid } from '../../client/light/source.ts';
@@ -24,6 +25,7 @@ t.test('test vectors: the file and the page have what the encoders produce', asy
   const [envelope, id] = listing.split(/^id/m).map((part) => part.replace(/#.*|\s/g, ''));
   t.equal(envelope, vectors.envelopes[0]!.envelope);
   t.equal(id, vectors.envelopes[0]!.id);
+  t.match(page, `\`Müller\` gives \`${toHex(writerNonceOf(nodeCrypto.sha256, 'Müller'))}\``);
 });
 
 t.test('test vectors: the verifier accepts the receipts, and rejects the forgeries', async (t) => {
