@@ -1,6 +1,6 @@
 /**
  * `npm run release` writes the files of a release to `release/`: the npm package with addons for both
- * processors, the Helm chart, the list of dependencies, and their checksums. It publishes nothing.
+ * processors, the package of the client, the Helm chart, the list of dependencies, and their checksums. It publishes nothing.
  *
  * It builds in a new copy of the last commit, so that no file that git ignores, and no result of an earlier
  * build, gets into the package. `release/` is replaced only when all files are complete.
@@ -158,6 +158,7 @@ function build(commit, version, platforms) {
   outputOf('tar', ['--extract', '--no-same-owner', '--file', join(work, 'source.tar')], source);
 
   packPackage(source, target, platforms);
+  outputOf('node', ['.ci/client-package.mjs', target], source);
   outputOf('helm', ['package', chartFolder, '--destination', target], source);
   writeFileSync(join(target, `verbatim-${version}.cdx.json`), listDependencies(source));
   writeChecksums(target);

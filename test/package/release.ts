@@ -52,7 +52,12 @@ export async function tryRelease(folder: string): Promise<string> {
   await killRelease(folder);
   assert.deepEqual(readdirSync(release), ['earlier.tgz']);
   outputOf('npm run --silent release');
-  const files = [chartFile, dependenciesFile, packageFile].sort();
+  const files = [
+    chartFile,
+    dependenciesFile,
+    packageFile,
+    `verbatim-bft-client-${version}.tgz`,
+  ].sort();
   assert.deepEqual(readdirSync(release).sort(), ['SHA256SUMS', ...files]);
   assert.equal(existsSync(join(folder, '.release')), false);
   assert.equal(outputOf('git status --porcelain'), '');
