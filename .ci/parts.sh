@@ -14,8 +14,8 @@ usual_parts=(check test promises history search)
 
 # The long files that every run has. They guard the promises and the released formats.
 promise_tests=(
-  cluster/{upgrade,released-formats,power-cuts,answered-transactions,crashes}
-  simulation/{read-index,search,stale-censorship-hybrid} client/verified-reads cli/{faulty-orderers,single-url}
+  cluster/{upgrade,released-formats,power-cuts,answered-transactions,crashes,sidecar}
+  simulation/{read-index,search,stale-censorship-hybrid} client/{search,verified-reads} cli/{faulty-orderers,single-url}
 )
 # The part `coverage` runs these.
 covered_tests=(consensus/ twins/ counter/counter)

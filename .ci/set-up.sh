@@ -35,6 +35,8 @@ set_up() {
     packages+=(openssl curl softhsm2 opensc bubblewrap logrotate systemd)
     # The example in Python, and a second client of the HTTP/2 server.
     packages+=(python3-cryptography nghttp2-client)
+    # The examples of applications.
+    packages+=(golang-go syslog-ng-core syslog-ng-mod-http)
   fi
   if runs files package mutants; then
     # ZooKeeper as the reference of the coordination service, and its clients. The package `zookeeper`
@@ -43,7 +45,7 @@ set_up() {
     # The dashboard, proxies and monitoring, and the machines of the manual.
     packages+=(chromium fonts-dejavu-core haproxy nginx prometheus openssh-server openssh-client)
     # A verifier of proofs that others have written.
-    packages+=(golang-go golang-golang-x-mod-dev)
+    packages+=(golang-golang-x-mod-dev)
   fi
   # The budget of a decision counts system calls.
   if runs budget; then packages+=(strace); fi

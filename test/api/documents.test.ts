@@ -31,7 +31,7 @@ t.test('docs/api.md: names only routes and problems that exist', async (t) => {
 });
 
 t.test('problems: every code is used', async (t) => {
-  const text = sources(['api'])
+  const text = sources(['api', 'cli'])
     .map(({ text }) => text.replace(/^const entries = .*?^\} as const/ms, ''))
     .join();
   const unusedCodes = Object.keys(problems).filter((code) => !text.includes(`'${code}'`));

@@ -89,9 +89,13 @@ t.test(
     await approve(...founders);
     await paste('Found', 4, ...founders);
     const [, firstId] = /(\w{64}) +block 1, index 0/.exec(await paste('Use', 1, alpha))!;
+    await run(alpha, 'verbatim network clients add shop --role writer > shop.token');
+    const outsider =
+      'VERBATIM_HOME=/tmp/none VERBATIM_PASS=shop.pass VERBATIM_API=https://b.example:8001';
+    t.match(await run(alpha, `${outsider} verbatim get tx ${firstId} --data`), 'hello');
     const curl = 'curl -s -H "authorization: Bearer $(< shop.token)" -o /dev/null -w %{http_code}';
     const own = '--cacert /var/lib/verbatim/ca.pem https://a.example:8001/v1/chain';
-    t.equal(await run(alpha, `${curl} ${own}`), '200', 'an application uses its own orderer');
+    t.equal(await run(alpha, `${curl} ${own}`), '200', 'a token holds at its own orderer');
     t.equal(await run(alpha, `${curl} -k https://b.example:8001/v1/chain`), '401', 'and no other');
 
     const epsilon = await serverOf('epsilon', await site.boot(5));
