@@ -98,7 +98,7 @@ export interface DeviceCallbacks {
   onDisconnected(connection: ConnectionId, reason: DisconnectReason): void;
   onRegister(connection: ConnectionId, registerIndex: number, bytes: Uint8Array): void;
   onRecord(connection: ConnectionId, ring: RingId, record: RingRecord): void;
-  /** The control ring was full, and has room for a record of any size again. */
+  /** The control ring has room for a record of any size again, or payload that `countUnsentPayload` has counted is sent. */
   onDrain(connection: ConnectionId): void;
   /** The result of `read`. */
   onReadComplete(connection: ConnectionId, bytes: Uint8Array): void;
@@ -200,6 +200,11 @@ export interface Device {
     word2: number,
     hash2?: Uint8Array,
   ): number;
+  /** Until `releasePayload`, records of payload are sent, but no peer is told to read them. */
+  holdPayload(): void;
+  releasePayload(): void;
+  /** The number of connections that have not taken all their payload yet. Only `tcp` knows that. */
+  countUnsentPayload(): number;
   /** Wakes every sleeping peer that was written to since the last flush. */
   flush(): void;
   /**

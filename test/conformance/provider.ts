@@ -3,6 +3,7 @@
  * against a Byzantine peer.
  */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { messageBytesMax, type RegionToken } from '../../rdma-binding/interface.ts';
 import {
@@ -152,6 +153,23 @@ export function providerSuite(provider: string, makeAddress: () => string): void
       const writable = (await connect(t)).initiator;
       const { device } = writable.recorder;
       t.equal(device.read(writable.peer, writable.theirs, 0, 5), 'RDMA_ACCESS_DENIED');
+    },
+  );
+
+  t.test(
+    `${provider} device: a read that begins in the turn of another device completes`,
+    async (t) => {
+      const { owner, initiator } = await connect(t, 'read');
+      // One of the two has decided to sleep before the turn of the other.
+      for (const [reader, other] of [
+        [owner, initiator],
+        [initiator, owner],
+      ] as const) {
+        await sleep(1);
+        await waitForDelivery(reader, other);
+        t.equal(reader.recorder.device.read(reader.peer, reader.theirs, 0, 5), 'RDMA_OK');
+        await reader.recorder.until(() => reader.recorder.completedReads.length > 0);
+      }
     },
   );
 

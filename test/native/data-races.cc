@@ -38,6 +38,7 @@ void writeAll(LoopbackEndpoint& shared, const Mac& mac, const std::atomic<uint64
       std::this_thread::yield();
     }
     ring.write(content);
+    ring.publish();
   }
 }
 

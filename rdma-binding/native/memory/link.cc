@@ -56,8 +56,26 @@ bool Link::pushRecord(uint32_t ringId, const RecordContent& content) noexcept {
     return false;
   }
   ringWriters_[ringId].write(content);
+  if (ringId == payloadRing && isPayloadHeld_) {
+    hasHeldRecords_ = true;
+    return true;
+  }
+  ringWriters_[ringId].publish();
   needsWake_ = true;
   return true;
+}
+
+void Link::holdPayload(bool isHeld) noexcept {
+  isPayloadHeld_ = isHeld;
+  if (isHeld || !std::exchange(hasHeldRecords_, false)) return;
+  ringWriters_[payloadRing].publish();
+  needsWake_ = true;
+}
+
+bool Link::hasUnsentPayload() noexcept {
+  const uint64_t key = remote_[regionOf(payloadRing)].key;
+  if (endpoint_.hasUnsent(key)) endpoint_.flush();
+  return awaitsPayloadDrain_ = endpoint_.hasUnsent(key);
 }
 
 void Link::flush() noexcept {
@@ -65,7 +83,7 @@ void Link::flush() noexcept {
 }
 
 bool Link::hasUnread() const noexcept {
-  if (boardReader_.hasUnread()) return true;
+  if (boardReader_.hasUnread() || isPayloadDrained()) return true;
   for (const RingReader& ring : ringReaders_) {
     if (ring.hasUnread()) return true;
   }
@@ -120,6 +138,10 @@ DisconnectReason Link::readBoard(int32_t connectionId, Burst& burst) noexcept {
       std::min(recordBytesMax(controlRing), layout_.ringBytes(controlRing) / 2));
   if (awaitsDrain_ && ringWriters_[controlRing].hasRoom(drainedBytes) && burst.hasRoom(0)) {
     awaitsDrain_ = false;
+    burst.add({connectionId, Event::drain, 0, 0, 0, {}, 0});
+  }
+  if (isPayloadDrained() && burst.hasRoom(0)) {
+    awaitsPayloadDrain_ = false;
     burst.add({connectionId, Event::drain, 0, 0, 0, {}, 0});
   }
   return DisconnectReason::none;

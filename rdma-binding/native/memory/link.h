@@ -26,6 +26,10 @@ class Link {
    * room again.
    */
   bool pushRecord(uint32_t ringId, const RecordContent& content) noexcept;
+  /** While payload is held, its records are sent, but the peer does not read them. */
+  void holdPayload(bool isHeld) noexcept;
+  /** True if payload waits for the connection. A `drain` event then follows when it is sent. */
+  bool hasUnsentPayload() noexcept;
   /** Wakes the peer if anything was written since the last flush. */
   void flush() noexcept;
 
@@ -51,6 +55,9 @@ class Link {
   RingReader makeRingReader(uint32_t ringId) const noexcept {
     return {local_[regionOf(ringId)], layout_, ringId, keys_->receiving.rings[ringId]};
   }
+  bool isPayloadDrained() const noexcept {
+    return awaitsPayloadDrain_ && !endpoint_.hasUnsent(remote_[regionOf(payloadRing)].key);
+  }
   DisconnectReason readBoard(int32_t connectionId, Burst& burst) noexcept;
   DisconnectReason readRing(int32_t connectionId, uint32_t ringId, Burst& burst) noexcept;
 
@@ -65,6 +72,9 @@ class Link {
   std::array<RingReader, ringCount> ringReaders_;
   bool needsWake_ = false;          // since the last flush
   bool awaitsDrain_ = false;        // a record did not fit into the control ring
+  bool awaitsPayloadDrain_ = false;
+  bool isPayloadHeld_ = false;
+  bool hasHeldRecords_ = false;
   bool expectsLateWakeUp_ = false;  // data was read before its wake-up arrived
   int errorBudget_;                 // invalid registers and wake-ups without data still tolerated
   uint64_t heartbeats_ = 0;

@@ -66,7 +66,6 @@ void RingWriter::write(const RecordContent& content) noexcept {
     position += part.size();
   }
   written_ += recordBytes(content.length);
-  remote_.publish(ringId_, written_);
 }
 
 bool RingWriter::updateCredit(uint64_t consumed) noexcept {

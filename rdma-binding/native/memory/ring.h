@@ -36,6 +36,8 @@ class RingWriter {
     return recordBytes(length) <= ringBytes_ - (written_ - consumed_);
   }
   void write(const RecordContent& content) noexcept;
+  /** Lets the peer read all records that were written. */
+  void publish() const noexcept { remote_.publish(ringId_, written_); }
   /** Sets how far the peer has read. Returns false if that position is impossible. */
   bool updateCredit(uint64_t consumed) noexcept;
 

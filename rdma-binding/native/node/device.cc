@@ -23,6 +23,9 @@ class Device final {
                                Class::method<&Device::link>("link"),
                                Class::method<&Device::writeRegister>("writeRegister"),
                                Class::method<&Device::pushRecord>("pushRecord"),
+                               Class::method<&Device::holdPayload>("holdPayload"),
+                               Class::method<&Device::releasePayload>("releasePayload"),
+                               Class::method<&Device::countUnsentPayload>("countUnsentPayload"),
                                Class::method<&Device::flush>("flush"),
                                Class::method<&Device::heartbeat>("heartbeat"),
                                Class::method<&Device::disconnect>("disconnect"),
@@ -186,6 +189,9 @@ class Device final {
     return pushed;
   }
 
+  void holdPayload() { reactor_->holdPayload(true); }
+  void releasePayload() { reactor_->holdPayload(false); }
+  uint32_t countUnsentPayload() { return reactor_->countUnsentPayload(); }
   void flush() { reactor_->flush(); }
   bool heartbeat() { return reactor_->heartbeat(); }
 
@@ -214,7 +220,10 @@ class Device final {
   const char* read(int32_t id, RegionToken token, int64_t offset, int64_t bytes) {
     Connection* connection = reactor_->find(id);
     if (connection == nullptr) return nameOf(Code::peerGone);
-    return nameOf(connection->read(token.key, offset, bytes));
+    const Code code = connection->read(token.key, offset, bytes);
+    // No descriptor reports a read that is complete at once, so the loop must not go to sleep.
+    if (connection->hasReadResult()) reactor_->stayAwake();
+    return nameOf(code);
   }
 
   // ── one-sided operations for conformance tests and benchmarks ──

@@ -120,17 +120,33 @@ void Reactor::remove(int32_t id) noexcept {
   connections_.erase(found);
 }
 
+void Reactor::stayAwake() noexcept {
+  if (!isAsleep_) return;
+  setSleeping(false);
+  loop_->keepAwake(true);
+}
+
 void Reactor::flush() noexcept {
   if (loop_ == nullptr) return;
-  if (isAsleep_) {
-    // Something else has woken the loop. Peers that answer at once need not wake it again.
-    setSleeping(false);
-    loop_->keepAwake(true);
-  }
+  // If something else has woken the loop, peers that answer at once need not wake it again.
+  stayAwake();
   if (pollTime_.count() > 0) pollsUntil_ = std::chrono::steady_clock::now() + pollTime_;
   for (auto& [id, connection] : connections_) {
     if (connection->link) connection->link->flush();
   }
+}
+
+void Reactor::holdPayload(bool isHeld) noexcept {
+  for (auto& [id, connection] : connections_) {
+    if (connection->link) connection->link->holdPayload(isHeld);
+  }
+}
+
+uint32_t Reactor::countUnsentPayload() noexcept {
+  uint32_t count = 0;
+  for (auto& [id, connection] : connections_)
+    count += connection->isLinked() && connection->link->hasUnsentPayload();
+  return count;
 }
 
 bool Reactor::heartbeat() noexcept {

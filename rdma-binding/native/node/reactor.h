@@ -37,7 +37,11 @@ class Reactor final : EventLoopHandler, ReadableHandler {
   Result<bool> adopt(int descriptor, std::span<const std::byte> received) noexcept;
   Connection* find(int32_t id) noexcept;
   void remove(int32_t id) noexcept;
+  /** Takes another turn before the loop sleeps, even if this device was ready for that. */
+  void stayAwake() noexcept;
   void flush() noexcept;
+  void holdPayload(bool isHeld) noexcept;
+  uint32_t countUnsentPayload() noexcept;
   /** Returns false if no peer can connect to this device. */
   bool heartbeat() noexcept;
   /** Closes the listener and all connections. Later calls do nothing. */

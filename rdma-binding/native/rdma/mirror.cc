@@ -19,6 +19,7 @@ bool Mirror::open(uint64_t bytes) noexcept {
 
 bool Mirror::write(uint64_t offset, std::span<const std::byte> bytes) noexcept {
   if (bytes.empty() || bytes.size() > bytes_ || offset > bytes_ - bytes.size()) return false;
+  if (hasNewMarks_ && bytes.size() >= largeWriteBytes) appendMarks();
   std::memcpy(memory_.get() + offset, bytes.data(), bytes.size());
   const auto last = static_cast<uint32_t>((offset + bytes.size() - 1) / cellBytes) + 1;
   for (auto cell = static_cast<uint32_t>(offset / cellBytes) + 1; cell <= last; ++cell) {
@@ -32,9 +33,11 @@ bool Mirror::write(uint64_t offset, std::span<const std::byte> bytes) noexcept {
 void Mirror::publish(unsigned mark, uint64_t value) noexcept {
   marks_[mark] = value;
   hasNewMarks_ = true;
-  if (cellsSinceSnapshot_ < cellsPerSnapshot ||
-      snapshotsAppended_ - snapshotsTaken_ == snapshotsMax)
-    return;
+  if (cellsSinceSnapshot_ >= cellsPerSnapshot) appendMarks();
+}
+
+void Mirror::appendMarks() noexcept {
+  if (snapshotsAppended_ - snapshotsTaken_ == snapshotsMax) return;
   const auto snapshot = static_cast<uint32_t>(snapshotsAppended_++ % snapshotsMax);
   snapshots_[snapshot] = marks_;
   append(cells_ + 1 + snapshot);

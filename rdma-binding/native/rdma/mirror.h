@@ -61,7 +61,10 @@ class Mirror {
    * reader can begin.
    */
   static constexpr uint32_t cellsPerSnapshot = (256 << 10) / cellBytes;
+  /** They are also sent before a write of this size, which takes a while on a narrow link. */
+  static constexpr size_t largeWriteBytes = 16 << 10;
 
+  void appendMarks() noexcept;
   void append(uint32_t node) noexcept;
   uint32_t take() noexcept;
 

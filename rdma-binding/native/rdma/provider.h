@@ -155,6 +155,8 @@ class Endpoint {
    * To be called at the end of each turn: sends waiting data like `wake`, without waking the peer.
    */
   virtual void flush() noexcept = 0;
+  /** True while writes to this region of the peer wait for the connection. Only `tcp` tells. */
+  virtual bool hasUnsent(uint64_t /* key */) noexcept { return false; }
 };
 
 class Listener {

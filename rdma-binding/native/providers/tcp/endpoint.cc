@@ -186,6 +186,11 @@ void TcpEndpoint::flush() noexcept {
   socket_.watchWritable(!isWritable_);
 }
 
+bool TcpEndpoint::hasUnsent(uint64_t key) noexcept {
+  const RemoteRegion* region = remoteRegions_.find(key, Rights::write);
+  return region != nullptr && !region->mirror.isEmpty();
+}
+
 /**
  * Moves waiting frames into the buffer of the socket, as many as fit. Returns false if it is empty.
  */

@@ -35,6 +35,7 @@ class TcpEndpoint final : public Endpoint {
   void setSleeping(bool) noexcept override {}
   bool wake() noexcept override;
   void flush() noexcept override;
+  bool hasUnsent(uint64_t key) noexcept override;
 
  private:
   /** Local memory that was granted to the peer. */

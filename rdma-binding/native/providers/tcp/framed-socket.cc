@@ -1,8 +1,11 @@
 #include "framed-socket.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cstring>
 
 namespace rdma::tcp {
@@ -17,7 +20,12 @@ constexpr size_t sealedRecordBytesMax = 16 << 10;
 
 /** Buffers hold two records before authentication and eight afterwards, in each direction. */
 constexpr size_t plainBufferBytes = 2 * (sizeof(Length) + plainRecordBytesMax);
-constexpr size_t sealedBufferBytes = 8 * (sizeof(Length) + sealedRecordBytesMax + sealBytes);
+constexpr size_t sealedSlotBytes = sizeof(Length) + sealedRecordBytesMax + sealBytes;
+constexpr size_t sealedRecordsMax = 8;
+constexpr size_t sealedBufferBytes = sealedRecordsMax * sealedSlotBytes;
+
+/** The time for which the queued records should keep the connection busy: a long turn. */
+constexpr size_t queueMicroseconds = 4000;
 
 }  // namespace
 
@@ -49,6 +57,7 @@ void FramedSocket::protect(std::span<const std::byte, 32> sending,
   frames_ = {};
   inBuffer_.resize(sealedBufferBytes);
   outBuffer_.resize(sealedBufferBytes);
+  adaptQueue();
 }
 
 // ── receiving ──
@@ -99,7 +108,9 @@ size_t FramedSocket::availableBytes() const noexcept {
   if (left >= plainRecordBytesMax) return left - sizeof(Frame);
   const size_t end = outEnd_ + overhead();
   const size_t next = sizeof(Length) + recordBytesMax_ + overhead();
-  return end + next <= outBuffer_.size() ? recordBytesMax_ - sizeof(Frame) : 0;
+  const size_t limit = isProtected() ? queuedRecordsMax_ * sealedSlotBytes : outBuffer_.size();
+  const bool hasRoom = outEnd_ == 0 || end + next <= limit;
+  return hasRoom ? recordBytesMax_ - sizeof(Frame) : 0;
 }
 
 void FramedSocket::add(const Frame& frame, Bytes body) noexcept {
@@ -120,10 +131,31 @@ void FramedSocket::seal() noexcept {
   recordStart_ = 0;
 }
 
+/**
+ * A vote overtakes payload only as long as that is not queued here or in the kernel. Eight records
+ * would delay it by 0.3 s at 7 Mbit/s, and a single one would leave a fast connection idle between
+ * two turns. So the queues follow the rate of the connection, as the kernel knows it.
+ */
+void FramedSocket::adaptQueue() noexcept {
+  tcp_info info{};  // stays empty for the local socket of a TLS tunnel
+  socklen_t size = sizeof info;
+  ::getsockopt(socket_.get(), IPPROTO_TCP, TCP_INFO, &info, &size);
+  const size_t windowBytes = size_t{info.tcpi_snd_cwnd} * info.tcpi_snd_mss;
+  const size_t bytes =
+      info.tcpi_rtt == 0 ? sealedBufferBytes : windowBytes * queueMicroseconds / info.tcpi_rtt;
+  const size_t records = std::clamp<size_t>(bytes / sealedSlotBytes, 1, sealedRecordsMax);
+  if (std::exchange(queuedRecordsMax_, records) == records) return;
+  const int unsentBytesMax = static_cast<int>(records * sealedRecordBytesMax);
+  ::setsockopt(socket_.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsentBytesMax, sizeof(int));
+}
+
 bool FramedSocket::send() noexcept {
   if (recordStart_ != 0) seal();
+  const bool isLarge = outEnd_ > sealedRecordBytesMax / 2;
+  if (isLarge) adaptQueue();
+  // Without MSG_EOR, the kernel would fill its last segment up to 64 KiB, whatever its limit is.
   const ssize_t count = ::send(socket_.get(), outBuffer_.data() + sent_, outEnd_ - sent_,
-                               MSG_DONTWAIT | MSG_NOSIGNAL);
+                               MSG_DONTWAIT | MSG_NOSIGNAL | (isLarge ? MSG_EOR : 0));
   // A broken connection is detected by `receive`.
   if (count > 0) sent_ += static_cast<size_t>(count);
   if (sent_ < outEnd_) return false;

@@ -69,6 +69,7 @@ class FramedSocket {
   using Buffer = std::vector<std::byte, UnclearedAllocator<std::byte>>;
 
   void seal() noexcept;
+  void adaptQueue() noexcept;
   size_t overhead() const noexcept { return isProtected() ? sealBytes : 0; }
   size_t recordBytes() const noexcept { return outEnd_ - recordStart_; }
 
@@ -85,6 +86,7 @@ class FramedSocket {
   Bytes frames_;  // unread frames of the current record
 
   Buffer outBuffer_;
+  size_t queuedRecordsMax_ = 0;  // in `outBuffer_`, and as many unsent ones in the kernel
   size_t sent_ = 0;
   size_t outEnd_ = 0;
   size_t recordStart_ = 0;  // where the frames of the unfinished record begin; 0 if there is none

@@ -10,8 +10,6 @@ namespace rdma::tcp {
 namespace {
 
 constexpr int backlog = 64;
-/** Unsent bytes that the kernel holds. A vote waits behind no more than that. */
-constexpr int queuedBytesMax = 128 << 10;
 
 Result<Descriptor> openSocket(const Address& address) noexcept {
   const int kind = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
@@ -26,7 +24,6 @@ void set(const Descriptor& socket, int level, int option, int value) noexcept {
 
 std::unique_ptr<TcpEndpoint> endpointOver(Descriptor socket, bool connected) noexcept {
   set(socket, IPPROTO_TCP, TCP_NODELAY, 1);  // frames are already combined into records
-  set(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, queuedBytesMax);
   return std::make_unique<TcpEndpoint>(std::move(socket), connected);
 }
 
