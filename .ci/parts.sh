@@ -51,6 +51,7 @@ part_simulations() {
   step '96 simulation runs' npm run --silent sim -- --seeds 25..120 --fault-model mixed
   step '30 runs with a transparency log' npm run --silent sim -- --seeds 1..30 --profile proofs --fault-model mixed
   step '30 runs with lost ledgers' npm run --silent sim -- --seeds 1..30 --profile lost-ledgers --fault-model mixed
+  step '12 runs on narrow links' npm run --silent sim -- --seeds 1..12 --profile narrow-links --fault-model mixed
   step '20 runs with keys in devices' npm run --silent sim -- --seeds 1..20 --profile keys --fault-model mixed
   step 'each Byzantine strategy in each role' npm run --silent byzantine -- --fault-model mixed
 }

@@ -15,8 +15,10 @@ import { PendingBatch } from './pending-batch.ts';
 
 /** From this size on, a batch is *large*: its envelopes cost about as much as the batch itself. */
 export const largeBatchEnvelopes = 500;
-/** Large batches that may always wait. The limit grows while batches are certified in time. */
+/** Large batches that may wait at first. The limit grows while batches are certified in time. */
 const queuedBatchesMin = 16;
+/** If the links are too narrow for that, the limit falls to this: one that they carry, and the next one. */
+const queuedBatchesMinOfLinks = 2;
 /** A batch that takes longer from sealing to its certificate lowers the limit. */
 const queueDelayMsMax = 500;
 
@@ -249,6 +251,12 @@ export class EnvelopePool {
     this.openBatch = this.#createPending();
   }
 
+  /** Records that a sealed batch has waited for the links until now. */
+  markSent(batchNumber: number): void {
+    const pending = this.getByNumber(batchNumber);
+    if (pending !== undefined) pending.linkWaitMs = this.#clock() - pending.sealedAtMs;
+  }
+
   /** Records that a sealed batch took effect, and tells the clients that wait for that. */
   markDecided(pending: PendingBatch): void {
     this.#removeUndecided(pending.batch as Batch);
@@ -275,14 +283,16 @@ export class EnvelopePool {
   }
 
   /**
-   * Raises the limit if this batch was certified in time while the pool was at least half full;
-   * lowers it if it took too long.
+   * Lowers the limit if this batch took too long, and otherwise raises it if the pool was at least half full. Only a wait
+   * for the links lowers it below `queuedBatchesMin`, because a shorter queue does not help against distance or a slow disk.
    */
-  #adaptQueueLimit({ sealedAtMs, count, bytes }: PendingBatch): void {
+  #adaptQueueLimit({ sealedAtMs, linkWaitMs, count, bytes }: PendingBatch): void {
     const batches = this.#sizeInBatches(count, bytes);
-    if (this.#clock() - sealedAtMs >= queueDelayMsMax)
-      this.#queuedBatchesMax = Math.max(queuedBatchesMin, this.#queuedBatchesMax - batches);
-    else if (2 * this.#sizeInBatches(this.envelopes, this.bytes) >= this.#queuedBatchesMax)
+    const limit = this.#queuedBatchesMax;
+    const floor = linkWaitMs >= queueDelayMsMax ? queuedBatchesMinOfLinks : queuedBatchesMin;
+    if (this.#clock() - sealedAtMs >= queueDelayMsMax && limit >= floor)
+      this.#queuedBatchesMax = Math.max(floor, limit - batches);
+    else if (2 * this.#sizeInBatches(this.envelopes, this.bytes) >= limit)
       this.#queuedBatchesMax += batches;
   }
 }

@@ -28,8 +28,8 @@ export type OwnBatchesOptions = {
 export interface OwnBatchesPort {
   /** The highest number of this incarnation that has taken effect. */
   highestEffectiveNumber(): number;
-  /** True while a published batch waits for its signature. */
-  isSigning(): boolean;
+  /** True while a published batch waits for its signature, or for the links. */
+  isPublishing(): boolean;
   /** Makes a batch with this number of the envelopes. */
   encode(number: number, unsealed: UnsealedBatch, searchedHeight: number): Batch;
   /** Sends the batch to all orderers. */
@@ -79,7 +79,7 @@ export class OwnBatches {
       expectsMore:
         isBatchHeld?.(openBatch, undecidedCount) === true ||
         this.#gathering.expectsMore(openBatch.count),
-      isSigning: undecidedCount > 0 && this.#port.isSigning(),
+      isPublishing: undecidedCount > 0 && this.#port.isPublishing(),
       isPoolFull: this.#pool.isFull(),
       undecidedCount,
       isPrimaryWaiting: this.#gathering.isPrimaryWaiting,

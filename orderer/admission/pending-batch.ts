@@ -17,6 +17,8 @@ export class PendingBatch {
   searchedHeight = Number.MAX_SAFE_INTEGER;
   /** Wall clock, ms. */
   sealedAtMs = 0;
+  /** The time from then until the links had taken it. */
+  linkWaitMs = 0;
   /** Undefined while this is the open batch. */
   batch: Batch | undefined;
   /**

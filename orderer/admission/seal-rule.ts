@@ -10,8 +10,8 @@ export type SealInputs = {
   readonly isBatchOld: boolean;
   /** True if more envelopes are expected: returning clients (`gathering.ts`), or those of a Fabric channel (`batch-hold.ts`). */
   readonly expectsMore: boolean;
-  /** True while a device signs the previous batch. So the slower the device is, the larger the batches become. */
-  readonly isSigning: boolean;
+  /** True while a device signs the previous batch, or the links carry it. The slower they are, the larger the batches become. */
+  readonly isPublishing: boolean;
   /** True if admission rejects further envelopes until a block is certified. */
   readonly isPoolFull: boolean;
   /** Own batches that are sealed and not decided. */
@@ -23,7 +23,7 @@ export type SealInputs = {
 /** Call it only for a batch that has envelopes. */
 export function shouldSeal(inputs: SealInputs): boolean {
   if (inputs.isBatchFull) return true;
-  if (inputs.isSigning) return false;
+  if (inputs.isPublishing) return false;
   if (inputs.expectsMore && !inputs.isPoolFull) return false;
   if (inputs.undecidedCount === 0 || inputs.isPrimaryWaiting) return true;
   return inputs.isBatchOld;

@@ -138,7 +138,11 @@ export class Download<S extends BlockSource> {
     // The source that has been idle for longest chooses first. Otherwise one that returns a single block, just in time,
     // would get the rest of its piece again and again.
     for (const record of records.sort((a, b) => a.lastResponse - b.lastResponse)) {
-      const piece = this.#pieces.open.find(({ from }) => record.mayBeAskedFor(from));
+      const piece = this.#pieces.open.find(
+        (each) =>
+          record.mayBeAskedFor(each.from) &&
+          records.every((other) => other.requested !== each || record.mayRelieve(other)),
+      );
       if (piece !== undefined) this.#request(record, piece).catch(this.#fail);
     }
   }

@@ -36,7 +36,8 @@ export class SourceRecord<S> {
   readonly refusals = new Map<number, number>();
   #pauseTicks = 0;
   #unprovenTicks = 0;
-  #wasNearlyLate = false;
+  /** The duration of its last request. */
+  #responseTicks = 0;
   /**
    * Multiplies the timeout, and divides the size of a piece. Each timeout doubles it, and each quick response halves it.
    * Otherwise a slow link would fill with the responses to repeated requests, and each would take longer than the last.
@@ -60,9 +61,17 @@ export class SourceRecord<S> {
     return isIdle && block < this.height && (this.refusals.get(block) ?? 0) <= 0;
   }
 
+  /**
+   * True if another source has worked on its piece for so long that this one would have brought it twice. On narrow links
+   * every response is late, and a second copy would only take their bandwidth. A slow liar just disqualifies itself.
+   */
+  mayRelieve(other: SourceRecord<S>): boolean {
+    return other.requestTicks >= 2 * this.#responseTicks;
+  }
+
   /** How many blocks of this size the source is asked for at once. */
   countBlocks(blockBytes: number): number {
-    const bytes = this.#wasNearlyLate ? pieceBytes / 2 : pieceBytes;
+    const bytes = this.#responseTicks >= lateTicks / 2 ? pieceBytes / 2 : pieceBytes;
     // The next blocks may be far larger than the last ones, so a very slow source is asked for a single one.
     const countMax = this.#slowness < slownessMax / 2 ? pieceBlocksMax : 1;
     return Math.max(1, Math.floor(Math.min(bytes / blockBytes, countMax) / this.#slowness));
@@ -80,7 +89,7 @@ export class SourceRecord<S> {
 
   /** `count`: the number of blocks, or undefined if the request has failed. */
   onResponse(from: number, count: number | undefined): void {
-    this.#wasNearlyLate = this.requestTicks >= lateTicks / 2;
+    this.#responseTicks = count ? this.requestTicks : 0;
     if (count === 0) this.refusals.set(from, refusalTicks);
     else if (count !== undefined && this.requestTicks < timeoutTicks / 4)
       this.#slowness = Math.max(1, this.#slowness / 2);

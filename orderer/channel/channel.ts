@@ -90,9 +90,10 @@ export class Channel implements Receiver {
     this.#isTurnScheduled = false;
     if (this.#isClosed) return;
     try {
-      // Advance: decisions become blocks, blocks get their certificates, and peers get the batches that they asked for.
+      // Advance: decisions become blocks, blocks get their certificates, and batches that wait for a link are sent.
       if (!this.#dependencies.isEpochInDoubt()) blocks.advance();
       payload.server.sendWaiting();
+      payload.sender.advance();
 
       // Seal. This follows the decisions, because the open batch may wait for that of the previous batch.
       this.#stages.noteSequenceInFlight();

@@ -233,7 +233,7 @@ export class Stages {
     const headRules = { strictBlocks: settings.strictBlocks, configSequence: sequence };
     return new OwnBatches(options, this.pool, this.gathering, {
       highestEffectiveNumber: () => this.blocks.state.highestNumberOf(own),
-      isSigning: () => this.payload.isSigning,
+      isPublishing: () => this.payload.isPublishing,
       encode: (number, unsealed, searchedHeight) => {
         const configSequence = configSequenceField(headRules, searchedHeight);
         return encodeBatch(bulk, epoch.id, { ...own, number, configSequence }, unsealed);
@@ -279,6 +279,7 @@ export class Stages {
           },
           onVotable: (reference, content) =>
             this.replica.input({ kind: 'votable', reference, content }),
+          onSent: ({ number }) => this.pool.markSent(number),
           scheduleTurn: () => this.#port.scheduleTurn(),
           validateConfig: (envelope, vouchers) => {
             const rejection = this.#proposedConfigs.checkFromPeer(envelope, vouchers);

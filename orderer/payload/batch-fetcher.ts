@@ -1,7 +1,7 @@
 /**
  * Requests missing batches: those that a proposal *needs*, and those that a replica *offers* by its attestation. It
- * asks one holder at a time, and the next one after about a round trip. The origin is asked last: if it were willing
- * and able, its push would have arrived.
+ * asks one holder at a time, and the next one after a round trip and twice the time that such a batch has lately taken
+ * (`response-times.ts`). The origin is asked last: if it were willing and able, its push would have arrived.
  *
  * A faulty replica may offer or propose batches that do not exist, or name the digest of a real batch with another
  * number or size. Such a false claim must not delay the request for the real batch. So all offers of one batch ID share
@@ -12,6 +12,7 @@ import { comesBefore } from '../consensus/references.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { BatchId, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import type { PayloadOptions } from './port.ts';
+import { ResponseTimes } from './response-times.ts';
 
 export type FetcherPort = {
   /** False if the holder is not connected. */
@@ -41,6 +42,8 @@ type Request = {
   need: { readonly reference: Reference; readonly isVoted: boolean; untilTick: number } | undefined;
   /** On the monotonic clock. */
   readonly sinceMs: number;
+  /** The time before which nobody is asked, because a copy may be arriving. */
+  arrivingUntilMs: number;
   attempts: number;
   /** The ticks of the last attempt, and of the next one. */
   askedTick: number | undefined;
@@ -50,13 +53,10 @@ type Request = {
 /** The first tick may follow at once, so this is the shortest wait that is certain to last a whole tick. */
 const responseTicksMin = 2;
 
-/** Further ticks that a response may take for each byte, if its size is known. */
-const responseTicksPerByte = 2 ** -18;
-
 /** A batch counts as needed for this long. The core repeats its request at least every 10 ticks. */
 const neededTicks = 50;
 
-/** A push is late if it follows the proposal by more than a fixed time plus a time for each of its bytes. */
+/** A push is late if it follows the proposal by more than a fixed time, a time for reading it, and that of a transfer. */
 const pushMsMax = 3;
 const pushMsPerByte = 2 ** -15;
 
@@ -77,8 +77,8 @@ const neededKeyOf = (reference: Reference): string =>
   `${keyOf(reference)} ${reference.count} ${reference.bytes}`;
 
 export class BatchFetcher {
+  readonly responseTimes: ResponseTimes;
   readonly #liarsMax: number;
-  readonly #batchBytesMax: number;
   readonly #port: FetcherPort;
   readonly #requests = new Map<string, Request>();
   /** By replica. */
@@ -88,9 +88,9 @@ export class BatchFetcher {
   readonly #fetchedTicks: number[];
   #ticks = 0;
 
-  constructor({ n, faultModel, batchBytesMax }: PayloadOptions, port: FetcherPort) {
+  constructor({ n, faultModel }: PayloadOptions, port: FetcherPort) {
     this.#liarsMax = faultModel.b;
-    this.#batchBytesMax = batchBytesMax;
+    this.responseTimes = new ResponseTimes(n, faultModel.b, port.nowMs);
     this.#port = port;
     this.#offerCounts = Array.from({ length: n }, () => 0);
     this.#fetchedTicks = Array.from({ length: n }, () => Number.NEGATIVE_INFINITY);
@@ -155,13 +155,15 @@ export class BatchFetcher {
 
   #create(key: string, id: BatchId, offeredBy: ReplicaId | undefined, waitTicks: number): Request {
     const nextTick = this.#ticks + waitTicks;
+    const sinceMs = this.#port.nowMs();
     const request = {
       key,
       id,
       holders: [],
       offeredBy,
       need: undefined,
-      sinceMs: this.#port.nowMs(),
+      sinceMs,
+      arrivingUntilMs: sinceMs + (waitTicks === 0 ? 0 : this.#transferMs(id)),
       attempts: 0,
       askedTick: undefined,
       nextTick,
@@ -171,15 +173,19 @@ export class BatchFetcher {
     return request;
   }
 
+  /** An offer does not tell the size of its batch. */
+  #transferMs(batch: BatchId | Reference): number {
+    return this.responseTimes.estimateMs('bytes' in batch ? batch.bytes : Number.POSITIVE_INFINITY);
+  }
+
   /** The batch has arrived: by a push, or from a holder. False if it was not requested. */
   onArrived(reference: Reference, isPushed: boolean): boolean {
     if (this.#requests.size === 0) return false;
     const offered = this.#requests.get(keyOf(reference));
     const needed = this.#requests.get(neededKeyOf(reference));
     if (offered === undefined && needed === undefined) return false;
-    const isLate =
-      needed !== undefined &&
-      this.#port.nowMs() > needed.sinceMs + pushMsMax + pushMsPerByte * reference.bytes;
+    const allowedMs = pushMsMax + pushMsPerByte * reference.bytes + this.#transferMs(reference);
+    const isLate = needed !== undefined && this.#port.nowMs() > needed.sinceMs + allowedMs;
     if (!isPushed || isLate) this.#fetchedTicks[reference.origin] = this.#ticks;
     for (const request of [offered, needed]) if (request !== undefined) this.#cancel(request);
     return true;
@@ -220,8 +226,8 @@ export class BatchFetcher {
     return false;
   }
 
-  #isDue({ nextTick }: Request): boolean {
-    return this.#ticks >= nextTick;
+  #isDue({ nextTick, arrivingUntilMs }: Request): boolean {
+    return this.#ticks >= nextTick && this.#port.nowMs() >= arrivingUntilMs;
   }
 
   /** Each round through the holders waits longer than the last, because the network may be slow. */
@@ -238,15 +244,14 @@ export class BatchFetcher {
       request.attempts = 0;
     request.askedTick = this.#ticks;
     const rounds = Math.min(Math.floor(request.attempts++ / holders.length), attemptsMax);
-    const bytes = Math.min(need?.reference.bytes ?? 0, this.#batchBytesMax);
-    const transferTicks = Math.floor(bytes * responseTicksPerByte);
-    request.nextTick =
-      this.#ticks + responseTicksMin + this.#port.roundTicks() + transferTicks + rounds;
+    request.nextTick = this.#ticks + responseTicksMin + this.#port.roundTicks() + rounds;
+    request.arrivingUntilMs = this.#port.nowMs() + 2 * this.#transferMs(id);
     // The backups would suspect a primary that waited for one faulty holder after the other.
     let holdersToAsk = isRepeatedOffer && this.#port.isPrimary() ? this.#liarsMax : 1;
     for (const holder of candidates) {
       if (!this.#port.sendRequest(holder, id.digest)) continue;
       this.#requestCounts[holder]!++;
+      this.responseTimes.onRequest(holder, id.digest);
       holders.push(...holders.splice(holders.indexOf(holder), 1));
       if (--holdersToAsk <= 0) return;
     }

@@ -20,9 +20,9 @@
  *        ▼
  *      settled ──► (deleted)              Its block is in the ledger. It is kept a while for peers that lag.
  *
- * An own batch begins as `valid`, because admission has verified its envelopes. A decision leads to `ordered` or
- * `obsolete` from any earlier state. A config that is not valid by this replica's clock stays `held`, and is tried
- * again (`batch-verifier.ts`).
+ * An own batch begins as `valid`, because admission has verified its envelopes. Until it is sent, it becomes neither
+ * ready nor late. A decision leads to `ordered` or `obsolete` from any earlier state. A config that is not valid by this
+ * replica's clock stays `held`, and is tried again (`batch-verifier.ts`).
  *
  * Two things happen to a batch without changing its state:
  *
@@ -113,6 +113,11 @@ export class BatchLife {
     this.#advance(stored);
   }
 
+  onSent(stored: StoredBatch): void {
+    stored.isUnsent = false;
+    if (this.#store.unordered.has(stored)) this.#advance(stored);
+  }
+
   onAttestation(from: ReplicaId, attestation: Attestation): void {
     const stored = this.#store.get(attestation.digest);
     if (stored === undefined) return;
@@ -186,6 +191,7 @@ export class BatchLife {
 
   tick(): void {
     for (const stored of this.#store.unordered) {
+      if (stored.isUnsent) continue;
       stored.stateTicks++;
       this.#advance(stored);
       if (isLate(stored)) this.#attest(stored);
@@ -215,7 +221,8 @@ export class BatchLife {
       if (this.#verifier.isAttested(stored.batch)) this.#enter(stored, 'valid');
       else if (stored.state === 'held' && this.#verifier.isDue(stored)) this.#verify(stored);
     }
-    if (stored.state === 'valid' && this.#isReady(stored.batch)) this.#enter(stored, 'ready');
+    if (stored.state === 'valid' && !stored.isUnsent && this.#isReady(stored.batch))
+      this.#enter(stored, 'ready');
   }
 
   #isReady(batch: Batch): boolean {

@@ -81,6 +81,7 @@ export class BatchReceiver {
     const { bulk } = this.#dependencies;
     const received = readBatch(bulk, this.#options.epoch, bytes, this.#options);
     if (received === undefined) return false;
+    this.#parts.fetcher.responseTimes.onResponse(peer, received.reference);
     if (this.#receive(peer, received, 'response') !== 'unsigned') return true;
     const account = this.#parts.store.originAccounts[received.reference.origin]!;
     return this.#parts.unsigned.onResponse(received, () => this.#store(received, account));

@@ -51,13 +51,20 @@ export class BatchServer {
 
   onRequest(peer: PeerId, digest: Digest): void {
     const waiting = this.#waiting[peer]!;
-    if (this.#store.get(digest) === undefined) this.#explain('the batch is not here', peer);
+    const stored = this.#store.get(digest);
+    if (stored === undefined) this.#explain('the batch is not here', peer);
+    else if (this.#mayBeArriving(peer, stored)) this.#explain('a copy is on its way', peer);
     else if (waiting.size >= waitingBatchesMax) this.#explain('too many requests wait', peer);
     else if (!waiting.has(digest)) {
       waiting.add(digest);
       this.#waitingCount++;
       this.#sendWaitingTo(peer);
     }
+  }
+
+  #mayBeArriving(peer: PeerId, stored: StoredBatch): boolean {
+    const wasSent = this.#receivers.get(stored)?.has(peer) === true;
+    return wasSent && this.#dependencies.transport.isSendingLargeFrame?.(peer) === true;
   }
 
   /** Call in each turn: a connection may have room again. */

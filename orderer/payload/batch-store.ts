@@ -34,6 +34,8 @@ export type StoredBatch = {
   state: BatchState;
   /** Ticks since the batch entered its state. */
   stateTicks: number;
+  /** True while an own batch waits for the links (`batch-sender.ts`). */
+  isUnsent: boolean;
   /** True if the core has asked for the batch, because a proposal names it. */
   isNeeded: boolean;
   /** True if it is verified in the queue for proposals, and not only in that of its origin. */
@@ -131,6 +133,7 @@ export class BatchStore {
       account,
       state: 'unsigned',
       stateTicks: 0,
+      isUnsent: false,
       isNeeded: false,
       isUrgent: false,
       journalled: journalled ?? 0,

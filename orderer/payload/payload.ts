@@ -11,6 +11,7 @@
  *
  * This file connects the parts to each other and to the channel:
  *
+ * - `batch-sender.ts` sends the own batches at the pace of the links.
  * - `batch-receiver.ts` checks a batch that arrives, and `batch-store.ts` keeps it.
  * - `batch-life.ts` decides when a stored batch may be proposed and voted for. Read it next.
  * - `batch-fetcher.ts` requests missing batches, and `batch-server.ts` answers such requests.
@@ -27,6 +28,7 @@ import type { Batch } from './batch.ts';
 import { BatchFetcher } from './batch-fetcher.ts';
 import { BatchLife } from './batch-life.ts';
 import { BatchReceiver } from './batch-receiver.ts';
+import { BatchSender } from './batch-sender.ts';
 import { BatchServer } from './batch-server.ts';
 import { BatchStore } from './batch-store.ts';
 import { UnsignedBatches } from './earlier-versions.ts';
@@ -36,6 +38,7 @@ import type { PayloadDependencies, PayloadOptions } from './port.ts';
 export class PayloadStage {
   readonly life: BatchLife;
   readonly receiver: BatchReceiver;
+  readonly sender: BatchSender;
   readonly server: BatchServer;
   readonly #options: PayloadOptions;
   readonly #dependencies: PayloadDependencies;
@@ -72,6 +75,7 @@ export class PayloadStage {
     this.#attestations = attestations;
     this.#fetcher = fetcher;
     this.#unsigned = new UnsignedBatches(options, dependencies, store, fetcher);
+    this.sender = new BatchSender(options, dependencies, store, life);
     this.server = new BatchServer(options, dependencies, store, attestations);
     this.life = life;
     this.receiver = new BatchReceiver(options, dependencies, {
@@ -90,15 +94,17 @@ export class PayloadStage {
 
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
-    return this.hasUnorderedBatches || this.server.isBusy || this.#fetcher.isBusy;
+    const { server, sender } = this;
+    return this.hasUnorderedBatches || server.isBusy || sender.isSending || this.#fetcher.isBusy;
   }
 
   get hasUnorderedBatches(): boolean {
     return this.#store.unordered.size > 0;
   }
 
-  get isSigning(): boolean {
-    return this.#beingSigned.length > 0;
+  /** True while an own batch waits for its signature, or for the links. */
+  get isPublishing(): boolean {
+    return this.#beingSigned.length > 0 || this.sender.isSending;
   }
 
   /** Signs an own batch, sends it to all orderers, and journals it. */
@@ -110,10 +116,7 @@ export class PayloadStage {
       // A key in a device signs later, and `dropObsoleteBeforeSigning` may have given the batch up by then.
       if (this.#beingSigned[0] !== batch) return;
       this.#beingSigned.shift();
-      this.#broadcast(batch);
-      // The store journals it.
-      const stored = this.#store.add(batch, this.#store.originAccounts[this.#options.self]!);
-      this.life.begin(stored);
+      this.sender.send(batch);
     });
   }
 
@@ -129,10 +132,6 @@ export class PayloadStage {
       if (!isUseful) obsolete.push(reference);
       return isUseful;
     });
-  }
-
-  #broadcast({ bytes, split, envelopesHash }: Batch): void {
-    this.#dependencies.transport.broadcastPayload([bytes], split, envelopesHash);
   }
 
   /** Receives a request for a batch, or a response. False if no correct replica would send it. */
@@ -210,7 +209,7 @@ export class PayloadStage {
   resume(): void {
     for (const { batch, state } of this.#store.unordered)
       if (batch.reference.origin === this.#options.self && state !== 'unsigned')
-        this.#broadcast(batch);
+        this.sender.broadcast(batch);
     if (this.hasUnorderedBatches) this.#dependencies.port.scheduleTurn();
   }
 

@@ -56,6 +56,8 @@ export interface PayloadPort {
    * say of it. `any` is for a batch that is not read, because its number has taken effect.
    */
   onVotable(reference: Reference, content: 'batches' | 'config' | 'any'): void;
+  /** An own batch that had to wait for the links is sent. */
+  onSent(reference: Reference): void;
   /** Ends a turn soon. For batches that become ready outside of one. */
   scheduleTurn(): void;
   /**

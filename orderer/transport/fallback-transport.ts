@@ -3,7 +3,7 @@
  * has not reached for a while is connected by the fallback until the preferred one works again. So
  * an orderer with a broken NIC or cable becomes slower, but still votes.
  */
-import type { PeerId, PeerInfo, Receiver, Recipient, Transport } from './transport.ts';
+import type { PayloadGate, PeerId, PeerInfo, Receiver, Recipient, Transport } from './transport.ts';
 
 /**
  * A faulty NIC may connect again and again, and fail soon each time. After two connections shorter
@@ -88,6 +88,10 @@ export class FallbackTransport implements Transport {
     return this.#preferred.name;
   }
 
+  get payloadGate(): PayloadGate | undefined {
+    return this.#fallbackPeers.size === 0 ? undefined : this.#fallback.payloadGate;
+  }
+
   async start(receiver: Receiver): Promise<void> {
     const createReceiver = (onConnection: Receiver['onConnection']): Receiver => ({
       onConnection,
@@ -164,6 +168,10 @@ export class FallbackTransport implements Transport {
 
   isCongested(peer: PeerId): boolean {
     return this.#transportFor(peer).isCongested?.(peer) === true;
+  }
+
+  isSendingLargeFrame(peer: PeerId): boolean {
+    return this.#transportFor(peer).isSendingLargeFrame?.(peer) === true;
   }
 
   #sendToEach(to: Recipient, send: (peer: PeerId) => boolean): boolean {

@@ -34,6 +34,7 @@ import { PeerState } from './peer-state.ts';
 import { type RdmaOptions, type RdmaSettings, withDefaults } from './rdma-options.ts';
 import { RendezvousBuffer, type RendezvousTokens, rendezvousBytesMin } from './rendezvous.ts';
 import {
+  type PayloadGate,
   type PeerId,
   type PeerInfo,
   type Receiver,
@@ -54,6 +55,7 @@ const hasQueuedFrames = ({ frameWriter }: PeerState): boolean => frameWriter?.ha
 
 class RdmaTransport implements Transport {
   readonly name: string;
+  readonly payloadGate: PayloadGate | undefined;
   readonly #options: RdmaSettings;
   readonly #peerStates: readonly PeerState[];
   readonly #others: OtherPeers;
@@ -69,6 +71,15 @@ class RdmaTransport implements Transport {
   constructor(options: RdmaSettings) {
     this.name = options.provider;
     this.#options = options;
+    if (options.provider === 'tcp')
+      this.payloadGate = {
+        hold: () => this.#device?.holdPayload(),
+        release: () => {
+          this.#needsFlush = true;
+          this.#device?.releasePayload();
+        },
+        countUnsent: () => this.#device?.countUnsentPayload() ?? 0,
+      };
     this.#peerStates = options.peers.map(() => new PeerState(options.registerCount));
     this.#others = new OtherPeers(
       [...options.peers.keys()].filter((peer) => peer !== options.self),
@@ -174,6 +185,10 @@ class RdmaTransport implements Transport {
 
   isCongested(peer: PeerId): boolean {
     return hasQueuedFrames(this.#peerStates[peer]!);
+  }
+
+  isSendingLargeFrame(peer: PeerId): boolean {
+    return this.#peerStates[peer]!.rendezvous?.isFree === false || this.isCongested(peer);
   }
 
   #sendFrame(peer: PeerId, kind: number, bytes: Uint8Array): boolean {

@@ -74,6 +74,11 @@ export class RendezvousBuffer {
     this.#port = port;
   }
 
+  /** False until the peer has read the last frame. */
+  get isFree(): boolean {
+    return this.#isFree;
+  }
+
   /** False if the frame must go through the ring: by its size, or because the buffer is in use. */
   trySend(kind: number, bytes: Uint8Array): boolean {
     const fits = bytes.length >= rendezvousBytesMin && bytes.length <= this.#tokens.bytes;

@@ -55,8 +55,19 @@ export interface Receiver {
   turn(): void;
 }
 
+/** Lets a sender decide when its payload appears at the peers (`payload/batch-sender.ts`). */
+export interface PayloadGate {
+  /** Until `release`, records travel, but the peers are not told to read them. A faulty one may read them anyway. */
+  hold(): void;
+  release(): void;
+  /** The number of peers whose connections have not taken all payload yet. A `turn` follows when it falls. */
+  countUnsent(): number;
+}
+
 export interface Transport {
   readonly name: string;
+  /** Only a transport whose links may be narrow has one. */
+  readonly payloadGate?: PayloadGate | undefined;
   /**
    * Listens and connects to the peers. Resolves when listening; connections are reported by
    * `onConnection`. May be called again after it has failed.
@@ -86,6 +97,8 @@ export interface Transport {
   send(to: Recipient, kind: number, bytes: Uint8Array): boolean;
   /** True while frames for this peer wait for room in its ring. A transport without a queue lacks this member. */
   isCongested?(peer: PeerId): boolean;
+  /** True from sending a large frame until this peer has received it. */
+  isSendingLargeFrame?(peer: PeerId): boolean;
   /**
    * Sends everything written since the last call, with at most one wake-up per peer. It costs
    * nothing if nothing was written.

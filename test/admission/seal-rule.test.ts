@@ -5,7 +5,7 @@ const underLoad: SealInputs = {
   isBatchFull: false,
   isBatchOld: false,
   expectsMore: false,
-  isSigning: false,
+  isPublishing: false,
   isPoolFull: false,
   undecidedCount: 1,
   isPrimaryWaiting: false,
@@ -29,7 +29,7 @@ t.test('seal rule: a batch waits for expected envelopes only while it can grow',
 t.test(
   'seal rule: while a device signs the previous batch, only a full one is sealed',
   async (t) => {
-    t.notOk(isSealed({ isSigning: true, isBatchOld: true, isPrimaryWaiting: true }));
-    t.ok(isSealed({ isSigning: true, isBatchFull: true }));
+    t.notOk(isSealed({ isPublishing: true, isBatchOld: true, isPrimaryWaiting: true }));
+    t.ok(isSealed({ isPublishing: true, isBatchFull: true }));
   },
 );

@@ -206,14 +206,14 @@ t.test('batch fetcher: a false size neither delays nor displaces the true one', 
   payload.fetch([created.reference], [2], true);
   payload.fetch([{ ...created.reference, bytes: 2 ** 32 - 1 }], [2], false);
   tick(4);
-  t.strictSame(asked(), [0, 0, 2]);
+  t.strictSame(asked(), [0, 0, 2, 2]);
   respond(2, created);
   t.ok(votable.includes(`batches ${created.digest}`));
 });
 
 t.test('batch fetcher: a false size delays an offer little, and not at the primary', async (t) => {
   for (const [primary, ticks] of [
-    [0, 12],
+    [0, 4],
     [1, 2],
   ] as const) {
     const { payload, tick, asked } = createReplica({ primary });
@@ -223,6 +223,24 @@ t.test('batch fetcher: a false size delays an offer little, and not at the prima
     tick(ticks);
     t.strictSame(asked(), [0, 2]);
   }
+});
+
+t.test('batch fetcher: a holder gets twice the time that two have lately needed', async (t) => {
+  const { payload, respond, tick, asked } = createReplica({ verify: 'none' });
+  const [first, second] = [1, 2].map((number) =>
+    createBatch({ number, envelopes: Buffer.alloc(20_000, number) }),
+  );
+  payload.fetch([first!.reference], [2], false);
+  tick(4);
+  respond(0, first!);
+  tick(10);
+  respond(2, first!);
+  t.strictSame(asked(), [0, 2]);
+  payload.fetch([second!.reference], [2], false);
+  tick(3);
+  t.strictSame(asked(), [0, 2, 0], 'the faster one took 20 ms');
+  tick();
+  t.strictSame(asked(), [0, 2, 0, 2]);
 });
 
 t.test('batch fetcher: an offer outlasts an abandoned proposal with its batch', async (t) => {

@@ -11,9 +11,9 @@ t.test('payload: an own batch is not sent, journalled or served before it is sig
   const { payload, steps } = createReplica({ signer });
   const { batch, digest } = createBatch({ origin: 1 });
   payload.publish(batch);
-  t.strictSame([steps, payload.get(digest), payload.isSigning], [[], undefined, true]);
+  t.strictSame([steps, payload.get(digest), payload.isPublishing], [[], undefined, true]);
   await open[0]!.answer(signature);
-  t.strictSame([steps, payload.isSigning], [['broadcast', 'journal'], false]);
+  t.strictSame([steps, payload.isPublishing], [['broadcast', 'journal'], false]);
 });
 
 t.test('payload: an unsigned batch is given up if another one takes its number', async (t) => {

@@ -68,6 +68,7 @@ export function createReplica({
     highWatermark: () => sequences.highWatermark,
     primary: () => primary,
     roundTicks: () => 0,
+    onSent: () => undefined,
     scheduleTurn: () => undefined,
     validateConfig,
     lowestPeerSequence: () => sequences.passedByAll,

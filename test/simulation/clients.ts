@@ -115,10 +115,10 @@ export class SimulatedClients {
   }
 
   /** The same with new envelopes only. */
-  submitNew(orderer: SimulatedOrderer, count: number): Promise<boolean> {
+  submitNew(orderer: SimulatedOrderer, count: number, dataBytes?: number): Promise<boolean> {
     return this.#submitList(
       orderer,
-      Array.from({ length: count }, () => this.createEnvelope()),
+      Array.from({ length: count }, () => this.createEnvelope(dataBytes)),
     );
   }
 

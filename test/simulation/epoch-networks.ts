@@ -28,13 +28,18 @@ export class EpochNetworks {
     if (existing !== undefined) return existing;
     const orderers = config.consenters.map(({ id }) => id - 1);
     const ordererAt = (position: number): number => orderers[position] as number;
-    const { drawLatencyMs, schedule, isByzantine } = this.#linkOptions;
+    const { drawLatencyMs, schedule, isByzantine, links } = this.#linkOptions;
     const network = new SimulatedNetwork({
       ...this.#linkOptions,
       n: orderers.length,
       registerCount: board.registerCount,
       drawLatencyMs: (from, to) => drawLatencyMs(ordererAt(from), ordererAt(to)),
       schedule: (position, delayMs, action) => schedule(ordererAt(position), delayMs, action),
+      links: links && {
+        send: (from, to, transfer) => links.send(ordererAt(from), ordererAt(to), transfer),
+        countUnsentBytes: (from, to, lane) =>
+          links.countUnsentBytes(ordererAt(from), ordererAt(to), lane),
+      },
       isByzantine: (position) => isByzantine(ordererAt(position)),
     });
     const epochNetwork = { network, orderers };

@@ -346,6 +346,21 @@ export const faultProfiles = {
     drawOverrides: () => ({ sitesMs: [0, 35, 75, 140], travelMs: 10 }),
     expectedEvents: [...viewChangeEvents, ...fetchEvents],
   },
+  'narrow-links': {
+    description: 'links of 1 to 100 Mbit/s, large transactions at one orderer, and all faults',
+    drawOverrides: (random) => {
+      const drawRates = () => Array.from({ length: 4 }, () => random.pick([1, 20, 20, 100, 100]));
+      return {
+        linkRates: { up: drawRates(), down: drawRates() },
+        largeLists: {
+          ordererId: random.below(2),
+          count: 1,
+          dataBytes: random.pick([5000, 70_000]),
+        },
+      };
+    },
+    expectedEvents: [...viewChangeEvents, ...fetchEvents],
+  },
 } satisfies Readonly<Record<string, FaultProfile>>;
 
 export type FaultProfileName = keyof typeof faultProfiles;

@@ -3,12 +3,14 @@
  * observer. If the orderer is Byzantine, its interceptor changes, adds or drops messages here.
  */
 import type {
+  PayloadGate,
   PeerId,
   PeerInfo,
   Receiver,
   Recipient,
   Transport,
 } from '../../orderer/transport/transport.ts';
+import { ringBytes, rings } from '../../rdma-binding/interface.ts';
 import type { Interceptor, WireMessage } from './byzantine/interceptor.ts';
 import type { SimulatedTransport } from './simulated-transport.ts';
 
@@ -86,6 +88,19 @@ export class InterceptedTransport implements Transport {
 
   isConnected(peer: PeerId): boolean {
     return !this.#isClosed && this.#transport.isConnected(peer);
+  }
+
+  get payloadGate(): PayloadGate | undefined {
+    return this.#transport.payloadGate;
+  }
+
+  isSendingLargeFrame(peer: PeerId): boolean {
+    return this.#transport.countUnsentBytes(peer, 'frame') > 0;
+  }
+
+  /** Frames beyond the size of the control ring wait in a queue. */
+  isCongested(peer: PeerId): boolean {
+    return this.#transport.countUnsentBytes(peer, 'frame') > ringBytes[rings.control];
   }
 
   peerInfo(): PeerInfo {

@@ -11,6 +11,7 @@ import type { Flood, Mutation } from './adversary/mutation.ts';
 import type { OrderPlan } from './adversary/order-plan.ts';
 import { drawnAttacksOf } from './fault-models.ts';
 import { drawIncidents, type FaultKind, type FaultRates, type Incident } from './faults.ts';
+import type { LinkRates } from './narrow-links.ts';
 import type { KeyDeviceProfile } from './simulated-key.ts';
 
 export type ListSize = { readonly count: number; readonly dataBytes?: number };
@@ -38,6 +39,10 @@ export type RunProfile = {
    * takes their distance longer, also after the faults have ended. By default there is one site.
    */
   readonly sitesMs?: readonly number[];
+  /** A further time that every message takes. */
+  readonly distanceMs?: number;
+  /** Without them, the bandwidth is unlimited. */
+  readonly linkRates?: LinkRates;
   /** Maximum delays: network, journal write, ledger write, ledger read, signature verification. */
   readonly travelMs: number;
   readonly syncMs: number;

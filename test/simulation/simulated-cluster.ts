@@ -34,6 +34,7 @@ import type { InjectedBug } from './injected-bugs.ts';
 import type { TransportObserver } from './intercepted-transport.ts';
 import { InvariantChecker } from './invariant-checker.ts';
 import { consenterOf, Keyring } from './keys.ts';
+import { NarrowLinks } from './narrow-links.ts';
 import { PrimaryChecker } from './primary-checker.ts';
 import { drawProfile, otherChainProfile, type RunProfile } from './run-profile.ts';
 import type { SimulationOptions } from './simulate.ts';
@@ -95,6 +96,7 @@ export class SimulatedCluster {
   readonly framesSent: number[];
   areFaultsOver = false;
   #skippedMs = 0;
+  readonly #links: NarrowLinks | undefined;
   readonly #failures: string[] = [];
   readonly #ignored: RegExp | undefined;
   readonly #traceHasher: Hash;
@@ -195,7 +197,10 @@ export class SimulatedCluster {
       areLiarsTheOnlyFault: this.profile.isUndisturbed === true,
       reportViolation: (problem) => this.addFailure(problem),
     });
+    const { linkRates } = this.profile;
+    this.#links = linkRates && new NarrowLinks(linkRates, this.eventQueue, this.random.network);
     this.epochNetworks = new EpochNetworks({
+      links: this.#links,
       sha256: this.keys.sha256,
       random: this.random.network,
       now: () => this.eventQueue.now,
@@ -350,8 +355,11 @@ export class SimulatedCluster {
     const stalledMs = (resumesAtMs || 0) - this.eventQueue.now;
     const latencyMsMax = this.areFaultsOver ? 1 : this.profile.travelMs;
     const { sitesMs = [0] } = this.profile;
-    const distanceMs = Math.abs(sitesMs[from % sitesMs.length]! - sitesMs[to % sitesMs.length]!);
-    return Math.max(stalledMs, 0) + distanceMs + this.random.network.between(0, latencyMsMax);
+    const distanceMs =
+      (this.profile.distanceMs ?? 0) +
+      Math.abs(sitesMs[from % sitesMs.length]! - sitesMs[to % sitesMs.length]!);
+    const waitMs = Math.max(stalledMs, this.#links?.waitMs(from) ?? 0);
+    return waitMs + distanceMs + this.random.network.between(0, latencyMsMax);
   }
 
   disconnect(a: number, b: number, durationMs: number): void {

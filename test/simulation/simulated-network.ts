@@ -4,6 +4,7 @@
  */
 import type { PeerId } from '../../orderer/transport/transport.ts';
 import type { SeededRandom } from '../support/seeded-random.ts';
+import type { NarrowLinks } from './narrow-links.ts';
 import { SimulatedTransport } from './simulated-transport.ts';
 import type { WorkCounts } from './work-counts.ts';
 
@@ -17,6 +18,8 @@ export type NetworkOptions = {
   readonly drawLatencyMs: (from: PeerId, to: PeerId) => number;
   /** Executes an action in the process of a peer, after a delay. */
   readonly schedule: (peer: PeerId, delayMs: number, action: () => void) => void;
+  /** Without them, the bandwidth is unlimited. */
+  readonly links?: Pick<NarrowLinks, 'send' | 'countUnsentBytes'> | undefined;
   readonly isByzantine: (peer: PeerId) => boolean;
   /** True if the next record finds its ring full. */
   readonly isRingFull: () => boolean;

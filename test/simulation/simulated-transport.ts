@@ -6,13 +6,15 @@
 import assert from 'node:assert/strict';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
 import { frameBytesMax, queueBytesMax } from '../../orderer/transport/frames.ts';
+import { rendezvousBytesMin } from '../../orderer/transport/rendezvous.ts';
 import type {
+  PayloadGate,
   PayloadRecord,
   PeerId,
   PeerInfo,
   Receiver,
 } from '../../orderer/transport/transport.ts';
-import { recordBytesMax, registerBytes, rings } from '../../rdma-binding/interface.ts';
+import { recordBytesMax, registerBytes, ringBytes, rings } from '../../rdma-binding/interface.ts';
 import { MemoryRegion, type ReceivedItem, type RingRecord } from './memory-region.ts';
 import type { SimulatedNetwork } from './simulated-network.ts';
 
@@ -33,6 +35,8 @@ class PeerState {
   readonly registers = new Map<number, Uint8Array>();
   readonly changedRegisters = new Set<number>();
   pendingRecords: RingRecord[] = [];
+  /** Payload that has passed the link, and waits for its release. */
+  heldRecords: RingRecord[] = [];
 }
 
 export class SimulatedTransport {
@@ -46,6 +50,9 @@ export class SimulatedTransport {
   receiver: Receiver | undefined;
   /** Of registers and records, once for each receiver, without the transport's headers and MACs. */
   sentBytes = 0;
+  readonly payloadGate: PayloadGate | undefined;
+  /** Stands for the present hold of payload. */
+  #hold: object | undefined;
 
   constructor(network: SimulatedNetwork, self: PeerId) {
     this.#network = network;
@@ -53,6 +60,21 @@ export class SimulatedTransport {
     this.registerCount = network.options.registerCount;
     this.#peers = Array.from({ length: network.options.n }, () => new PeerState());
     this.peers = [...this.#peers.keys()].filter((peer) => peer !== self);
+    this.payloadGate = network.options.links && {
+      hold: () => {
+        this.#hold = {};
+      },
+      release: () => {
+        this.#hold = undefined;
+        for (const state of this.#peers) state.pendingRecords.push(...state.heldRecords.splice(0));
+      },
+      countUnsent: () =>
+        this.peers.filter((peer) => this.countUnsentBytes(peer, 'payload') > 0).length,
+    };
+  }
+
+  countUnsentBytes(peer: PeerId, lane: 'payload' | 'frame'): number {
+    return this.#network.options.links?.countUnsentBytes(this.#self, peer, lane) ?? 0;
   }
 
   async start(receiver: Receiver): Promise<void> {
@@ -96,7 +118,21 @@ export class SimulatedTransport {
   #enqueue(peer: PeerId, record: RingRecord): boolean {
     if (!this.isConnected(peer)) return false;
     if (record.lane !== 'frame' && this.#network.options.isRingFull()) return false;
-    this.#peerState(peer).pendingRecords.push(record);
+    const { links, schedule } = this.#network.options;
+    const state = this.#peerState(peer);
+    const { lane, bytes } = record;
+    const isLarge = lane === 'payload' || (lane === 'frame' && bytes.length >= rendezvousBytesMin);
+    if (links === undefined || !isLarge) return state.pendingRecords.push(record) > 0;
+    const isFull = this.countUnsentBytes(peer, lane) + bytes.length > ringBytes[rings.payload];
+    if (lane === 'payload' && isFull) return false;
+    const [{ region }, hold] = [state, lane === 'payload' && this.#hold];
+    const isOpen = (): boolean => state.region === region;
+    const onSent = (): void => {
+      (hold && hold === this.#hold ? state.heldRecords : state.pendingRecords).push(record);
+      this.#postWrites(peer);
+      schedule(this.#self, 0, () => this.receiver?.turn());
+    };
+    links.send(this.#self, peer, { lane, bytes: bytes.length, isOpen, onSent });
     return true;
   }
 
@@ -223,6 +259,7 @@ export class SimulatedTransport {
     const peer = this.#peerState(from);
     peer.region = new MemoryRegion();
     peer.pendingRecords = [];
+    peer.heldRecords = [];
     for (const register of peer.registers.keys()) peer.changedRegisters.add(register);
     this.#reportConnectionLater(from);
   }

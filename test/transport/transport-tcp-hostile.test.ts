@@ -14,6 +14,7 @@ import { encode, frameKinds, keyOf, RawPeer } from '../support/raw-tcp-peer.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
 import { createProof } from '../support/signing.ts';
 import { createTransportGroup } from '../support/transport-group.ts';
+import { until } from '../support/until.ts';
 
 type Member = { transport: Transport; recorder: RecordingReceiver };
 
@@ -131,6 +132,34 @@ t.test('tcp transport: a vote overtakes queued payload', async (t) => {
   const bytes = before.reduce((sum, { body }) => sum + body.length, 0);
   t.ok(bytes > 0 && bytes < batch.length, `${bytes} bytes of payload were sent before it`);
 });
+
+t.test(
+  'tcp transport: held payload appears at its release, and a slow reader is counted',
+  async (t) => {
+    const { members, raw } = await connectRawPeer(t);
+    const [{ transport }, { recorder }] = [members[0]!, members[1]!];
+    const gate = transport.payloadGate!;
+    raw.socket.pause();
+    gate.hold();
+    for (let count = 0; count < 3; count += 1)
+      transport.broadcastPayload([Buffer.alloc(recordBytesMax[rings.payload])], 0);
+    await until(() => gate.countUnsent() === 1);
+    // This frame follows the payload on the same connection.
+    transport.send('all', 1, Buffer.alloc(1));
+    transport.flush();
+    await recorder.next('frame');
+    t.notOk(recorder.arrivals.some(({ kind }) => kind === 'payload'));
+    gate.release();
+    transport.flush();
+    await recorder.next('payload', 3);
+
+    t.equal(gate.countUnsent(), 1);
+    const counts: number[] = [];
+    members[0]!.recorder.turn = () => void counts.push(gate.countUnsent());
+    raw.socket.resume();
+    await until(() => counts.includes(0));
+  },
+);
 
 t.test(
   'tcp transport: a peer that neither reads nor completes a record is disconnected (X8 X9)',
