@@ -57,6 +57,8 @@ set_up() {
   fi
   if runs verbs; then packages+=(iproute2 qemu-system-x86 busybox-static cpio kmod ibverbs-providers); fi
   if runs files; then packages+=(buildah debootstrap); fi
+  # A fuzzer compares our Ed25519 with these libraries.
+  if runs native; then packages+=(libsodium-dev libssl-dev); fi
   # libFuzzer: some distributions have it in a package of its own, others in clang's.
   if runs native && command -v clang++ >/dev/null; then
     packages+=("libclang-rt-$(clang++ -dumpversion | cut -d. -f1)-dev")

@@ -27,22 +27,29 @@ export interface P256Tables {
   ): boolean;
 }
 
-/**
- * Tables of the multiples of points on Ed25519's curve. Points are encoded as in RFC 8032; factors
- * have 32 bytes, little-endian, and are below 2^255. Other arguments cause a RangeError.
- */
+/** How Ed25519 is computed: for one signature at a time, or for several in the lanes of a vector. `plain` serves tests. */
+export const arithmetics = ['scalar', 'plain', 'avx2', 'ifma'] as const;
+export type Arithmetic = (typeof arithmetics)[number];
+
+/** Verifies Ed25519 signatures with tables of the multiples of their keys. Invalid arguments cause a RangeError. */
 export interface Ed25519Tables {
-  readonly tableBytes: number;
-  /** Fills a new array of `tableBytes`. False unless `point` is the canonical encoding of a point. */
-  fill(table: Uint8Array, point: Uint8Array): boolean;
+  /** The two sizes of tables. */
+  readonly largeBytes: number;
+  readonly smallBytes: number;
+  /** Of this processor, as an index of `arithmetics`. It has all before that one, and `plain`. */
+  readonly fastestArithmetic: number;
+  /** Fills a new array of one of those sizes. False unless `key` is the canonical encoding of a point. */
+  fill(table: Uint8Array, key: Uint8Array): boolean;
   /**
-   * Checks up to 32 equations of 96 bytes, sum ‖ a ‖ b, one for each table in `qs`. Bit i of the result is
-   * set if the i-th sum is the canonical encoding of a·P + b·Q. They share one inversion, which is a quarter
-   * of the work for a single one, and the result of each is the same as alone.
+   * `rows` has table, message and signature for each verdict, which is set to 1 if rule 4 of `strict-ed25519.ts` holds,
+   * else to 0. `base` is the large table of the negated base point.
    */
-  checkSums(equations: Uint8Array, p: Uint8Array, ...qs: readonly Uint8Array[]): number;
-  /** Writes SHA-512 of the concatenated parts, modulo the order of the base point. */
-  hashToFactor(factor: Uint8Array, ...parts: readonly Uint8Array[]): void;
+  verify(
+    arithmetic: number,
+    base: Uint8Array,
+    verdicts: Uint8Array,
+    ...rows: readonly Uint8Array[]
+  ): void;
 }
 
 type Addon = {
@@ -59,3 +66,9 @@ export const createP256Tables: ((slots: number) => P256Tables) | undefined =
 
 /** Undefined without the addon, and on processors of 32 bits. */
 export const ed25519Tables: Ed25519Tables | undefined = addon?.ed25519Tables;
+
+/** The fastest arithmetic of this processor, unless `VERBATIM_LANES=false`. */
+export const ed25519Arithmetic: Arithmetic =
+  process.env['VERBATIM_LANES'] === 'false'
+    ? 'scalar'
+    : arithmetics[ed25519Tables?.fastestArithmetic ?? 0]!;

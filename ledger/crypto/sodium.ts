@@ -7,7 +7,7 @@
  * instead.
  */
 import { createRequire } from 'node:module';
-import { createP256Tables, ed25519Tables } from '../../native/crypto.ts';
+import { createP256Tables, ed25519Arithmetic, ed25519Tables } from '../../native/crypto.ts';
 import { nativeBulk } from '../bulk/native.ts';
 import {
   type CertificateCrypto,
@@ -59,7 +59,7 @@ const { sha256, dataHash, envelopeIds } = typeof bulk === 'string' ? nodeCrypto 
 
 const p256Verifier = createP256Tables && new P256Verifier(sha256, createP256Tables);
 
-const ed25519TableKeys = ed25519Tables && new Ed25519TableKeys(ed25519Tables);
+const ed25519TableKeys = ed25519Tables && new Ed25519TableKeys(ed25519Tables, ed25519Arithmetic);
 
 const certificates: CertificateCrypto = {
   ...nodeCertificates,

@@ -64,9 +64,11 @@ template <bool isSquare>
   return multiply<false>(a, b);
 }
 
+[[gnu::always_inline]] constexpr Number square(const Number& z) { return multiply<true>(z, z); }
+
 /// z^(2^n)
 constexpr Number squareTimes(Number z, int n) {
-  for (int i = 0; i < n; i++) z = multiply<true>(z, z);
+  for (int i = 0; i < n; i++) z = square(z);
   return z;
 }
 

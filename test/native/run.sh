@@ -4,7 +4,7 @@
 #
 #   run.sh [SECONDS]     duration of each fuzzer (30)
 #
-# Needs clang with libFuzzer.
+# Needs clang with libFuzzer, and the headers of libsodium and OpenSSL.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 seconds=${1:-30}
@@ -79,6 +79,7 @@ try 'descriptor leaks: descriptors sent by a peer are closed' descriptor_leaks
 try 'missing functions: a Node without those of OpenSSL' missing_openssl
 try 'fuzzing: memory that a peer can write' fuzz fuzz-link -DALL_TAGS_PASS test/native/{fuzz-link,fake-openssl}.cc $native/memory/*.cc
 try 'fuzzing: frames over TCP' fuzz fuzz-tcp test/native/{fuzz-tcp,fake-openssl}.cc $native/rdma/mirror.cc $native/providers/tcp/{framed-socket,cipher,endpoint}.cc
+try 'fuzzing: Ed25519 against libsodium and OpenSSL' fuzz fuzz-ed25519 test/native/fuzz-ed25519.cc -lsodium -lcrypto
 try 'fuzzing: handshake messages' fuzz_javascript fuzz-handshake
 try 'suites of both addons under AddressSanitizer and UndefinedBehaviorSanitizer' sanitized_suites
 echo "$passed passed, $failed failed"

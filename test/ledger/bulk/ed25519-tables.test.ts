@@ -1,24 +1,28 @@
 /** The native arithmetic of Ed25519 against noble's, and the keys that use it against all others. */
 import { createHash } from 'node:crypto';
+import { createRequire } from 'node:module';
 import { Point } from '@noble/ed25519';
 import t from 'tap';
 import { fromHex } from '../../../base/text.ts';
 import { Ed25519TableKeys } from '../../../ledger/crypto/ed25519-table-keys.ts';
-import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { generateSigner, nodeCertificates, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { PublicKey } from '../../../ledger/crypto-interface.ts';
 import { parsePublicKey } from '../../../ledger/public-key.ts';
-import { ed25519Tables } from '../../../native/crypto.ts';
+import { type Arithmetic, arithmetics, ed25519Tables } from '../../../native/crypto.ts';
 import { jsonVector } from '../../support/vectors.ts';
 import { Random } from './fixtures.ts';
 
 const tables = ed25519Tables!;
 const { p: prime, n: order } = Point.CURVE();
 const random = new Random(25519);
+const available = arithmetics.slice(0, 1 + Math.max(1, tables.fastestArithmetic));
+const sizes = [tables.smallBytes, tables.largeBytes];
 
 const encode = (value: bigint): Uint8Array =>
   Buffer.from(value.toString(16).padStart(64, '0'), 'hex').reverse();
-const randomFactor = (): bigint =>
-  BigInt(`0x${Buffer.from(random.bytes(32)).toString('hex')}`) >> 1n;
+const decode = (bytes: Uint8Array): bigint =>
+  BigInt(`0x${Buffer.from(bytes).reverse().toString('hex')}`);
+const randomFactor = (): bigint => decode(random.bytes(32)) % order;
 
 function decodePoint(bytes: Uint8Array): Point | undefined {
   try {
@@ -28,21 +32,65 @@ function decodePoint(bytes: Uint8Array): Point | undefined {
   }
 }
 
-/** By doubling and adding: noble's `multiply` takes only factors below the order. */
-function multiply(point: Point, factor: bigint): Point {
-  if (factor === 0n) return Point.ZERO;
-  const even = multiply(point, factor >> 1n).double();
-  return factor & 1n ? even.add(point) : even;
+const multiply = (point: Point, factor: bigint): Point =>
+  factor === 0n ? Point.ZERO : point.multiply(factor, false);
+
+function tableOf(key: Uint8Array, bytes = tables.smallBytes): Uint8Array | undefined {
+  const table = new Uint8Array(bytes);
+  return tables.fill(table, key) ? table : undefined;
 }
 
-function tableOf(point: Uint8Array): Uint8Array | undefined {
-  const table = new Uint8Array(tables.tableBytes);
-  return tables.fill(table, point) ? table : undefined;
+const baseTable = tableOf(Point.BASE.negate().toBytes(), tables.largeBytes)!;
+const ofOrderEight = Point.fromHex(
+  'c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac037a',
+);
+const smallOrder = (factor: bigint): Point => multiply(ofOrderEight, factor % 8n);
+
+type Signed = {
+  readonly key: Uint8Array;
+  readonly message: Uint8Array;
+  readonly signature: Uint8Array;
+};
+
+function verifyNatively(arithmetic: Arithmetic, bytes: number, rows: readonly Signed[]): number[] {
+  const verdicts = new Uint8Array(rows.length).fill(7);
+  const made = new Map(
+    [...new Set(rows.map(({ key }) => key))].map((key) => [key, tableOf(key, bytes)!]),
+  );
+  const parts = rows.flatMap(({ key, message, signature }) => [made.get(key)!, message, signature]);
+  tables.verify(arithmetics.indexOf(arithmetic), baseTable, verdicts, ...parts);
+  return [...verdicts];
 }
 
-function holds(sum: Uint8Array, a: Uint8Array, p: Uint8Array, b: Uint8Array, q: Uint8Array) {
-  return tables.checkSums(Buffer.concat([sum, a, b]), p, q) === 1;
+/**
+ * Signatures whose key and R have parts of small order, or consist of them. The equation holds if those parts cancel.
+ * With a key of small order, S can be chosen, and has digits at their borders.
+ */
+function craftSignatures(count: number): (Signed & { readonly holds: boolean })[] {
+  const edges = [0n, 1n, 8n, 9n, 128n, 129n, 0x7f81n, 0xff81n, 2n ** 252n - 1n, order - 1n];
+  const keys = [0n, 1n, order - 1n, randomFactor(), randomFactor()].flatMap((secret) =>
+    [0n, 1n, 2n, 4n].map((torsion) => {
+      const key = multiply(Point.BASE, secret).add(smallOrder(torsion)).toBytes();
+      return { secret, torsion, key };
+    }),
+  );
+  return Array.from({ length: count }, () => {
+    const { secret, torsion, key } = keys[random.below(keys.length)]!;
+    const nonce = edges[random.below(2 * edges.length)] ?? randomFactor();
+    const rTorsion = BigInt([0, 0, 0, 1, 4, 6][random.below(6)]!);
+    const r = multiply(Point.BASE, nonce).add(smallOrder(rTorsion)).toBytes();
+    const message = random.bytes(random.below(300));
+    const k =
+      decode(
+        createHash('sha512')
+          .update(Buffer.concat([r, key, message]))
+          .digest(),
+      ) % order;
+    const signature = Buffer.concat([r, encode((nonce + k * secret) % order)]);
+    return { key, message, signature, holds: (rTorsion + k * torsion) % 8n === 0n };
+  });
 }
+const crafted = craftSignatures(600);
 
 /** Values of y at the borders of limbs and of the field, among them the points of small order. */
 const borders = [0n, 2n ** 51n, 2n ** 102n, 2n ** 153n, 2n ** 204n, 2n ** 254n, prime];
@@ -60,57 +108,58 @@ t.test('Ed25519 tables: accept the same encodings of points as noble', async (t)
   t.strictSame(differing, []);
 });
 
-t.test('Ed25519 tables: sums are those of noble, for points of any order', async (t) => {
-  const points = encodings.flatMap((bytes) => decodePoint(bytes) ?? []);
-  const edgeFactors = [0n, 1n, 128n, 129n, 0x7f81n, 0xff81n, order - 1n, order, 2n ** 255n - 1n];
-  const pickFactor = (): bigint => edgeFactors[random.below(20)] ?? randomFactor();
-  t.ok(points.length > 200);
-  for (const p of points) {
-    const q = [p, p.negate(), Point.BASE][random.below(6)] ?? points[random.below(points.length)]!;
-    const [pTable, qTable] = [tableOf(p.toBytes())!, tableOf(q.toBytes())!];
-    const [a, b] = [pickFactor(), pickFactor()];
-    const sum = multiply(p, a).add(multiply(q, b)).toBytes();
-    const isSum = (): boolean => holds(sum, encode(a), pTable, encode(b), qTable);
-    if (!isSum()) t.fail(`${a} · ${p.toHex()} + ${b} · ${q.toHex()}`);
-    sum[random.below(32)]! ^= 1 << random.below(8);
-    if (isSum()) t.fail('a changed sum is accepted');
-    if (!holds(p.toBytes(), encode(1n), pTable, encode(0n), qTable)) t.fail(p.toHex());
-  }
-});
+t.test(
+  'Ed25519 tables: each arithmetic finds the equations that hold, for points of any order',
+  async (t) => {
+    const expected = crafted.map(({ holds }) => Number(holds));
+    t.ok(expected.filter(Boolean).length > 150 && expected.includes(0));
+    for (const arithmetic of available)
+      for (const bytes of sizes)
+        t.strictSame(
+          verifyNatively(arithmetic, bytes, crafted),
+          expected,
+          `${arithmetic}, ${bytes}`,
+        );
+  },
+);
 
-t.test('Ed25519 tables: a sum has one encoding only', async (t) => {
-  const [table, zero] = [tableOf(Point.BASE.toBytes())!, encode(0n)];
-  t.strictSame(
-    [1n, prime + 1n, 2n ** 255n + 1n].map((y) => holds(encode(y), zero, table, zero, table)),
-    [true, false, false],
-  );
-});
-
-t.test('Ed25519 tables: a hash is reduced as with BigInt', async (t) => {
-  const factor = new Uint8Array(32);
-  for (let round = 0; round < 5000; round++) {
-    const parts = [random.bytes(random.below(3) * 32), random.bytes(random.below(300))];
-    const digest = createHash('sha512').update(Buffer.concat(parts)).digest().reverse();
-    tables.hashToFactor(factor, ...parts);
-    const expected = encode(BigInt(`0x${digest.toString('hex')}`) % order);
-    if (Buffer.compare(factor, expected) !== 0) t.fail(digest.toString('hex'));
-  }
+t.test('Ed25519 tables: a verdict does not depend on the lane, or on the others', async (t) => {
+  for (const arithmetic of available)
+    for (let count = 0; count <= 41; count++) {
+      const rows = crafted.slice(count, 2 * count);
+      const verdicts = verifyNatively(arithmetic, tables.smallBytes, rows);
+      if (rows.some(({ holds }, row) => verdicts[row] !== Number(holds)))
+        t.fail(`${arithmetic}, ${count}`);
+    }
   t.pass();
 });
 
+t.test('Ed25519 tables: R has one encoding only, and S stays below 2^253', async (t) => {
+  const [key, message] = [Point.ZERO.toBytes(), new Uint8Array(0)];
+  const pairs = [
+    [1n, 0n],
+    [prime + 1n, 0n],
+    [2n ** 255n + 1n, 0n],
+    [1n, 2n * order],
+    [1n, 2n ** 256n - 1n],
+  ];
+  const rows = pairs.map((pair) => ({ key, message, signature: Buffer.concat(pair.map(encode)) }));
+  for (const arithmetic of available)
+    t.strictSame(verifyNatively(arithmetic, tables.smallBytes, rows), [1, 0, 0, 0, 0]);
+});
+
 t.test('Ed25519 tables: invalid arguments cause a RangeError', async (t) => {
-  const [point, one] = [Point.BASE.toBytes(), encode(1n)];
-  const table = tableOf(point)!;
-  const unaligned = new Uint8Array(tables.tableBytes + 1).subarray(1);
+  const point = Point.BASE.toBytes();
+  const [table, verdict, signature] = [tableOf(point)!, new Uint8Array(1), new Uint8Array(64)];
+  const row = [table, point, signature];
   for (const call of [
-    () => tables.hashToFactor(new Uint8Array(31), point),
     () => tables.fill(table.subarray(8), point),
-    () => tables.fill(unaligned, point),
-    () => tables.checkSums(new Uint8Array(33 * 96), table, ...Array(33).fill(table)),
+    () => tables.fill(new Uint8Array(tables.largeBytes + 1).subarray(1), point),
     () => tables.fill(table, point.subarray(1)),
-    () => holds(point.subarray(1), one, table, one, table),
-    () => holds(point, one, table, one, table.subarray(8)),
-    () => holds(point, one, table, encode(2n ** 255n), table),
+    () => tables.verify(available.length, baseTable, verdict, ...row),
+    () => tables.verify(0, table, verdict, ...row),
+    () => tables.verify(0, baseTable, verdict, table.subarray(8), point, signature),
+    () => tables.verify(0, baseTable, verdict, ...row, ...row),
   ])
     t.throws(call, RangeError);
 });
@@ -120,7 +169,7 @@ const rejecting: PublicKey = { algorithm: 'ed25519', verify: () => false };
 
 /** A key that has its table already. */
 function keyWithTable(bytes: Uint8Array, plainKey = rejecting) {
-  const keys = new Ed25519TableKeys(tables, { slots: 1, usesMin: 1, periodUses: 1000 });
+  const keys = new Ed25519TableKeys(tables, 'plain', { slots: 1, usesMin: 1, periodUses: 1000 });
   const key = keys.key(bytes, plainKey);
   key.verify(new Uint8Array(0), new Uint8Array(64));
   return key;
@@ -134,6 +183,37 @@ t.test('Ed25519 table keys: edge cases are decided as by all orderers', async (t
     t.equal(tableKey.verify(fromHex(message)!, fromHex(signature)!), accept, what);
   }
 });
+
+t.test(
+  'Ed25519 table keys: crafted signatures get the verdicts of libsodium and OpenSSL',
+  async (t) => {
+    const sodium = createRequire(import.meta.url)('sodium-native');
+    const expected = crafted.map(({ key, message, signature }) =>
+      Number(sodium.crypto_sign_verify_detached(signature, message, key)),
+    );
+    const ofOpenssl = crafted.map(({ key, message, signature }) =>
+      Number(nodeCertificates.key('ed25519', key)?.verify(message, signature) ?? false),
+    );
+    t.strictSame(ofOpenssl, expected);
+    for (const arithmetic of available) {
+      // Half of the keys get a large table.
+      const tableKeys = new Ed25519TableKeys(tables, arithmetic, {
+        slots: 8,
+        usesMin: 9,
+        periodUses: 1e6,
+      });
+      const keys = new Map(crafted.map(({ key }) => [key, tableKeys.key(key, rejecting)]));
+      const verifyAll = () =>
+        tableKeys.verifyAll(
+          crafted.map(({ key }) => keys.get(key)!),
+          crafted.map(({ message }) => message),
+          crafted.map(({ signature }) => signature),
+        );
+      verifyAll();
+      t.strictSame([...verifyAll()], expected, arithmetic);
+    }
+  },
+);
 
 t.test('Ed25519 table keys: accept valid signatures, and none with a changed bit', async (t) => {
   for (let keyCount = 0; keyCount < 8; keyCount++) {
@@ -157,7 +237,11 @@ t.test('Ed25519 table keys: accept valid signatures, and none with a changed bit
 t.test(
   'Ed25519 table keys: each signature of a list gets the verdict that it gets alone',
   async (t) => {
-    const tableKeys = new Ed25519TableKeys(tables, { slots: 3, usesMin: 1, periodUses: 1000 });
+    const tableKeys = new Ed25519TableKeys(tables, 'plain', {
+      slots: 3,
+      usesMin: 1,
+      periodUses: 1000,
+    });
     const writers = Array.from({ length: 4 }, (_, index) => {
       const { signer } = generateSigner('ed25519');
       // The last key is of another kind.
@@ -194,19 +278,33 @@ t.test('Ed25519 table keys: the plain key decides what the table rejects', async
   t.ok(key.verify(new Uint8Array(1), new Uint8Array(64)));
 });
 
-t.test('Ed25519 table keys: a table that another key takes over is not used', async (t) => {
-  const keys = new Ed25519TableKeys(tables, { slots: 1, usesMin: 3, periodUses: 1000 });
-  const message = new Uint8Array(1);
-  const [first, second] = [0, 1].map(() => {
-    const { signer } = generateSigner('ed25519');
-    const key = keys.key(parsePublicKey(signer.publicKeyPem)!.bytes, rejecting);
-    return { key, signature: signer.sign(message) };
-  });
-  /** 1 for each use with a table. */
-  const use = ({ key, signature } = first!, length = 1): string =>
-    Array.from({ length }, () => Number(key.verify(message, signature))).join('');
-  t.equal(use(first, 4), '0001');
-  t.equal(use(second, 10), '0000000001', 'after more than twice as many uses');
-  t.equal(use(first), '0');
-  t.notOk(first!.key.verify(message, second!.signature));
-});
+t.test(
+  'Ed25519 table keys: a key gets a small table, and a large one until another takes it over',
+  async (t) => {
+    let usedBytes = 0;
+    const verify: typeof tables.verify = (arithmetic, base, verdicts, ...rows) => {
+      usedBytes = rows[0]!.length;
+      tables.verify(arithmetic, base, verdicts, ...rows);
+    };
+    const keys = new Ed25519TableKeys({ ...tables, verify }, 'scalar', {
+      slots: 1,
+      usesMin: 4,
+      periodUses: 1000,
+    });
+    const message = new Uint8Array(1);
+    const [first, second] = [0, 1].map(() => {
+      const { signer } = generateSigner('ed25519');
+      const key = keys.key(parsePublicKey(signer.publicKeyPem)!.bytes, rejecting);
+      return { key, signature: signer.sign(message) };
+    });
+    /** For each use, the table that has accepted the signature. */
+    const use = ({ key, signature } = first!, length = 1): string =>
+      Array.from({ length }, () =>
+        key.verify(message, signature) ? 'sL'[sizes.indexOf(usedBytes)] : '-',
+      ).join('');
+    t.equal(use(first, 5), '--ssL');
+    t.equal(use(second, 12), '--sssssssssL', 'after more than twice as many uses');
+    t.equal(use(first), 's');
+    t.notOk(first!.key.verify(message, second!.signature));
+  },
+);
