@@ -92,9 +92,9 @@ export const networkOptions: readonly Option[] = [
     '--poll-us <µs>',
     'time for which an orderer polls before it sleeps (default: that of transport.pollUs)',
   ).argParser(integerParser(0, 10_000)),
-  new Option('--keys <number>', 'writers that sign in turns (default: 1)')
-    .argParser(integerParser(1, 20_000))
-    .conflicts('compare'),
+  new Option('--keys <number>', 'writers that sign in turns (default: 1)').argParser(
+    integerParser(1, 20_000),
+  ),
   new Option(
     '--one-core <which>',
     'confine the orderers to one core with `taskset`, or with `all` also their load',

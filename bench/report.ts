@@ -128,7 +128,7 @@ async function report(options: Options): Promise<void> {
   const tables = await prepareTables(run, options);
   const network = `${describeNetwork(run)}; transactions of ${run.envelopeBytes} bytes, until ${run.wait}`;
   console.log(
-    `- Machine: ${host.machine}, Linux ${release().split('-')[0]}; load average ${host.load} before the start`,
+    `- Machine: ${host.machine}, Linux ${release().split('-')[0]}; Ed25519 by ${host.ed25519}; load average ${host.load} before the start`,
   );
   console.log(`- Default network: ${network}`);
   console.log(`- Command: \`${describeCommand(options)}\``);

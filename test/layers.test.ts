@@ -115,7 +115,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'bench/ledger/': driver,
   'bench/rdma/': driver,
   'bench/rest/': driver,
-  'bench/harness/': driver,
+  'bench/harness/': { imports: [...driver.imports, 'native/crypto.ts'] },
 
   cli: command,
   'cli/commands/': command,

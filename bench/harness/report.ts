@@ -2,10 +2,12 @@
 import { cpus, loadavg } from 'node:os';
 import { machine } from '../../base/limits/machine.ts';
 import { printJson, printTable } from '../../cli/terminal/output.ts';
+import { ed25519Arithmetic, ed25519Tables } from '../../native/crypto.ts';
 
 /** Where a benchmark runs. `load` is the load average of the last minute before its start. */
 export const host = {
   machine: `${cpus()[0]?.model.trim() || process.arch}, ${machine.cores} cores, Node ${process.versions.node}`,
+  ed25519: ed25519Tables === undefined ? 'libsodium' : ed25519Arithmetic,
   load: loadavg()[0] ?? 0,
 };
 
@@ -29,7 +31,8 @@ export async function runAndPrint<Report>(
   if (json) return printJson({ ...host, ...report });
   const { lines = [], table } = describe(report);
   const machine: Line = ['machine', `${host.machine}, load average ${host.load} before the start`];
-  for (const [name, text] of [machine, ...lines]) console.log(`${name.padEnd(12)}${text}`);
+  for (const [name, text] of [machine, ['Ed25519', host.ed25519], ...lines])
+    console.log(`${name.padEnd(12)}${text}`);
   if (table !== undefined) printTable(table);
 }
 

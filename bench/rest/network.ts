@@ -91,7 +91,8 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
       ...(provider && { provider }),
     };
     const writerKeys = Array.from({ length: keys - 1 }, () => generateSigner('ed25519'));
-    const network = await (build === undefined
+    // No command creates a network with many writers, so another build has to open one of ours.
+    const network = await (build === undefined || keys > 1
       ? initNetwork(home.path, {
           ...settings,
           basePort,
