@@ -3,6 +3,9 @@
  * key in a file, that happens before `sign` returns. A device gets a few requests at a time, and one that has failed
  * is repeated until it succeeds. After `close`, no signature is passed on.
  *
+ * A key in an HSM needs milliseconds. The next batch waits for the signature of the previous one, so blocks grow with that
+ * delay, and the rate of signatures does not limit that of transactions.
+ *
  * The callers bound the queue: the window limits batches and blocks, and a newer message replaces one that waits.
  */
 import { empty } from '../../ledger/protobuf.ts';

@@ -1,6 +1,6 @@
 /**
  * Counts what a decision costs at an orderer, and compares that with `test/budget/budget.json`. The orderers run in
- * lockstep on a virtual clock, so the counts depend on no machine.
+ * lockstep on a virtual clock, so the counts depend on no machine. A count may be 3 % above its budget, or 10 % below it.
  *
  * `REWRITE=1 npm test -- cluster/budget` writes the counts to that file. Commit a rise only with its reason.
  * `node out/test/cluster/budget.test.js` also prints the functions and system calls behind the counts.
