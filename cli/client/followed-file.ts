@@ -16,6 +16,7 @@ import {
   stateOf,
   timeAfterRotations,
 } from './rotated-files.ts';
+import { findPassedFile, PathWatch } from './unread-files.ts';
 
 /** The time between two looks at a file that has not grown. A rotation counts as complete after one without changes. */
 export const pollMs = 200;
@@ -23,14 +24,24 @@ export const pollMs = 200;
 /** `bytes`: without the line feed. `number`: from 1 in each file. */
 export type Line = { readonly bytes: Buffer; readonly number: number; readonly fileIndex: number };
 
-type Store = (position: FollowedPosition) => Promise<void>;
+export type FollowerPort = {
+  store(position: FollowedPosition): Promise<void>;
+  /** Lines are not submitted, or may not be. It is called before the position passes them, so a kill cannot hide that. */
+  onLoss(message: string): void;
+};
+
+/** Resolves when the lines are certified, to the new `block` of the position. */
+type Submit = (lines: readonly Line[]) => Promise<string | undefined>;
 
 export class FollowedFile {
   readonly #path: string;
-  readonly #store: Store;
+  readonly #port: FollowerPort;
+  readonly #watch: PathWatch;
   #position: FollowedPosition;
   /** The file of the position, which may have been rotated. Undefined while it has to be searched for. */
   #file: LogFile | undefined;
+  /** The file `left` of the position. It stays open, because it may be moved or deleted while a writer still has it. */
+  #leftFile: LogFile | undefined;
   /** The bytes after the last whole line of that file. */
   #rest: Buffer = Buffer.alloc(0);
   /** True if the file at the path was seen without the lines of the position, so that equal ones in it are new. */
@@ -39,11 +50,13 @@ export class FollowedFile {
   #stateWithoutNext = '';
   /** Likewise, the state of the copies that were last compared with the file. */
   #comparedState = '';
+  #hasReportedReturns = false;
 
-  constructor(path: string, position: FollowedPosition, store: Store) {
+  constructor(path: string, position: FollowedPosition, port: FollowerPort) {
     this.#path = path;
     this.#position = position;
-    this.#store = store;
+    this.#port = port;
+    this.#watch = new PathWatch(path);
   }
 
   /** True if the file ends within a line. */
@@ -52,11 +65,13 @@ export class FollowedFile {
   }
 
   /** Takes one step. It may pass lines to `submit`, and goes past them if that resolves. False if nothing is left to do. */
-  async advance(submit: (lines: readonly Line[]) => Promise<void>): Promise<boolean> {
+  async advance(submit: Submit): Promise<boolean> {
+    await this.#checkLeftFile();
     const { extent, offset, line, modifiedMs } = this.#position;
     const file = this.#file;
     if (extent === undefined) return this.#enterNextFile();
     if (file === undefined) return this.#findFile(extent);
+    if (file.isAt(this.#path)) this.#watch.restart(true);
     // The first line comes alone, so that nothing else is ordered if the key has another first line.
     const { whole, rest } = await file.readLines(offset, line === 0 ? 'first' : 'many');
     const end = offset + whole.length;
@@ -71,13 +86,30 @@ export class FollowedFile {
     if (whole.length === 0) return !file.isAt(this.#path) && this.#enterNextFile();
     await this.#update({ extent: grown, modifiedMs: Math.max(modifiedMs, changedMs) });
     const lines = this.#linesOf(whole);
-    await submit(lines);
-    await this.#update({ offset: end, line: line + lines.length, carried: '' });
+    const block = await submit(lines);
+    await this.#update({ offset: end, line: line + lines.length, carried: '', block });
     return true;
   }
 
   async close(): Promise<void> {
+    this.#watch.close();
+    await this.#leftFile?.close();
     await this.#use(undefined);
+  }
+
+  /** One worker of a program may write to the new file while another has not noticed the rotation yet. */
+  async #checkLeftFile(): Promise<void> {
+    if (this.#position.left === undefined) return;
+    const { inode, content } = this.#position.left;
+    const list = () => listRotated(this.#path, inode).filter((each) => each.inode === inode);
+    this.#leftFile ??= (await findRotated(list(), inode, content))?.file;
+    if (this.#leftFile !== undefined) {
+      if ((await this.#leftFile.size()) <= content.end) return;
+      this.#port.onLoss(
+        `A program has written to a rotated file of ${this.#path} after another had begun the new one. What that file has from byte ${content.end} on is not submitted.`,
+      );
+    }
+    await this.#update({ left: undefined });
   }
 
   /** A file can have the same bytes again after a truncation, such as a heading. Its copy shows that if it goes on otherwise. */
@@ -144,7 +176,7 @@ export class FollowedFile {
       modifiedMs = Math.max(modifiedMs, entry.modifiedMs);
       skipped = `, nor are the rotated files up to ${entry.path}`;
     }
-    console.error(
+    this.#port.onLoss(
       `${this.#path} was replaced, and no file beside it has all of its old content. If that had lines after line ${line}, they are not submitted${skipped}.`,
     );
     await this.#update(positionBefore(fileIndex + 1, modifiedMs + 1));
@@ -156,7 +188,7 @@ export class FollowedFile {
    * may not have noticed the rotation, and may append to the old file.
    */
   async #enterNextFile(): Promise<boolean> {
-    const { extent, inode, offset } = this.#position;
+    const { extent, inode, offset, modifiedMs } = this.#position;
     const current = statSync(this.#path, { throwIfNoEntry: false });
     const state = JSON.stringify([
       current?.ino,
@@ -182,21 +214,45 @@ export class FollowedFile {
           .slice(rotated.indexOf(own.entry) + 1)
           .filter(({ scheme }) => scheme === own.entry.scheme)
       : rotated.filter(({ isNumbered }) => isNumbered && extent === undefined);
+    const doubts: (string | undefined)[] = [];
     for (const entry of [...between, undefined]) {
       const file = await (entry ? openRotated(entry) : LogFile.open(this.#path));
       const first = await file?.readFirstLine();
+      const step = {
+        rotated: listRotated(this.#path, inode),
+        from: own?.entry,
+        to: entry,
+        modifiedMs,
+      };
       const hasChanged = this.#hasChanged(rotated);
-      if (file && first && !hasChanged) return this.#enter(file, first, entry === undefined);
+      if (file && first && !hasChanged) {
+        if (extent && !this.#watch.hasSeenOneRotation) doubts.push(findPassedFile(step));
+        for (const doubt of doubts.filter(Boolean))
+          this.#port.onLoss(`Lines of ${this.#path} may not be submitted: ${doubt}.`);
+        return this.#enter(file, first, entry === undefined);
+      }
+      const unread = await file?.readBeginning();
       await file?.close();
       if (hasChanged) return true;
+      if (entry && unread?.length !== 0)
+        doubts.push(`${entry.path} has no whole line, or another compression than gzip`);
+      if (!entry && unread) this.#checkLineEnds(unread);
     }
+    // The log has no whole line yet. The files that were passed over are reported again when it has one.
+    if (doubts.length > 0)
+      this.#port.onLoss(`Lines of ${this.#path} are not submitted: ${doubts[0]}.`);
     this.#stateWithoutNext = state;
     return false;
   }
 
   async #enter(file: LogFile, extent: Extent, isCurrent: boolean): Promise<boolean> {
-    const { fileIndex, isCopied, modifiedMs, extent: previous } = this.#position;
+    const { fileIndex, isCopied, modifiedMs, offset, inode, extent: previous } = this.#position;
     if (this.isUnfinished && !isCopied) this.#reportUnfinished();
+    await this.#checkLeftFile();
+    await this.#leftFile?.close();
+    [this.#leftFile, this.#file] = [this.#file, undefined];
+    const content = await this.#leftFile?.readExtent(previous!.start, offset + this.#rest.length);
+    this.#watch.restart(file.isAt(this.#path));
     await this.#update({
       fileIndex: previous === undefined ? fileIndex : fileIndex + 1,
       offset: extent.start,
@@ -207,12 +263,22 @@ export class FollowedFile {
       modifiedMs: isCurrent ? timeAfterRotations(this.#path) : modifiedMs,
       isCopied: isCopied && !isCurrent,
       carried: isCopied ? this.#rest.toString('base64') : '',
+      left: content && { inode, content },
     });
     return this.#use(file);
   }
 
+  /** A log whose lines end with carriage returns alone would never have a whole line. */
+  #checkLineEnds(text: Buffer): void {
+    if (this.#hasReportedReturns || !text.subarray(0, -1).includes('\r')) return;
+    this.#hasReportedReturns = true;
+    this.#port.onLoss(
+      `${this.#path} has carriage returns and no line feed. Only lines that end with a line feed are submitted.`,
+    );
+  }
+
   #reportUnfinished(): void {
-    console.error(`${this.#path} was rotated within a line. That line is not submitted.`);
+    this.#port.onLoss(`${this.#path} was rotated within a line. That line is not submitted.`);
   }
 
   /** The rotated files that may have the lines of the position, or later ones. */
@@ -244,6 +310,6 @@ export class FollowedFile {
 
   async #update(changes: Partial<FollowedPosition>): Promise<void> {
     this.#position = { ...this.#position, ...changes };
-    await this.#store(this.#position);
+    await this.#port.store(this.#position);
   }
 }

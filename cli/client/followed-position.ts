@@ -23,6 +23,10 @@ export type FollowedPosition = {
   readonly isCopied: boolean;
   /** In base64, the beginning of the first line, which is the end of the previous file. */
   readonly carried: string;
+  /** The previous file, as it was when the command left it. A writer may still have it open. */
+  readonly left?: { readonly inode: string; readonly content: Extent } | undefined;
+  /** The number and the hash of the block with the last certified line. */
+  readonly block?: string | undefined;
 };
 
 /** The position before the next file that was changed at this time or later. */
@@ -45,17 +49,15 @@ export function readPosition(path: string, key: string): FollowedPosition | unde
   if (!existsSync(path)) return undefined;
   const text = readFileSync(path, 'utf8');
   const stored: Stored = Object(attempt(() => JSON.parse(text)));
-  const { start, end, head, tail } =
-    stored.extent === undefined ? noExtent : (Object(stored.extent) as Extent);
+  const { extent = noExtent, left = { inode: '', content: noExtent }, block = '' } = stored;
   const isValid =
     stored.version === 1 &&
-    [stored.fileIndex, stored.offset, stored.line, start, end].every(isCount) &&
-    [stored.key, stored.inode, stored.firstLine, stored.carried, head, tail].every(
-      (each) => typeof each === 'string',
-    ) &&
+    [extent, left?.content].every(isExtent) &&
+    [stored.fileIndex, stored.offset, stored.line].every(isCount) &&
+    [stored.key, stored.inode, stored.firstLine, stored.carried, left.inode, block].every(isText) &&
     Number.isFinite(stored.modifiedMs) &&
-    start <= stored.offset &&
-    stored.offset <= end;
+    extent.start <= stored.offset &&
+    stored.offset <= extent.end;
   if (!isValid)
     throw new Failure('configuration', `${path} does not hold a position of \`verbatim submit\`.`);
   if (stored.key === key) return stored;
@@ -66,6 +68,12 @@ export function readPosition(path: string, key: string): FollowedPosition | unde
 }
 
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
+const isText = (value: string): boolean => typeof value === 'string';
+
+function isExtent(value: Extent): boolean {
+  const { start, end, head, tail }: Extent = Object(value);
+  return [start, end].every(isCount) && [head, tail].every(isText);
+}
 
 export const writePosition = (path: string, key: string, position: FollowedPosition) =>
   writeDurably(path, `${JSON.stringify({ version: 1, key, ...position })}\n`);

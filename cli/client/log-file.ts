@@ -75,6 +75,10 @@ export class LogFile {
     return whole.length === 0 ? undefined : this.readExtent(start, start + whole.length);
   }
 
+  async readBeginning(): Promise<Buffer> {
+    return this.#read(await this.#findStart(), hashedBytes);
+  }
+
   async readExtent(start: number, end: number): Promise<Extent> {
     const length = Math.min(hashedBytes, end - start);
     const hashAt = async (at: number) => toHex(nodeCrypto.sha256(await this.#read(at, length)));

@@ -15,6 +15,9 @@ export type RotatedFile = {
   readonly scheme: string;
   /** True if the name is that of the log with a number or a date appended, and so hardly that of another log. */
   readonly isNumbered: boolean;
+  /** The number in a name such as `app.log.2`. Undefined for a date. */
+  readonly counter: number | undefined;
+  readonly isCompressed: boolean;
 };
 
 const compression = /\.(gz|bz2|xz|zst|zip)$/;
@@ -38,6 +41,7 @@ export function listRotated(path: string, inode: string): RotatedFile[] {
     if (!isNamedSo && inode === '') return [];
     const stats = lstatSync(join(dir, entry), { bigint: true, throwIfNoEntry: false });
     if (!stats?.isFile() || !(isNamedSo || String(stats.ino) === inode)) return [];
+    const counter = /^\D*(\d{1,4})\D*$/.exec(suffixOf(name, stem))?.[1];
     return [
       {
         path: join(dir, entry),
@@ -47,6 +51,8 @@ export function listRotated(path: string, inode: string): RotatedFile[] {
         name,
         scheme: name.replace(/\d+/g, '#'),
         isNumbered: /^[._-]\d[\d._-]*$/.test(suffixOf(name)),
+        counter: counter === undefined ? undefined : Number(counter),
+        isCompressed: name !== entry,
       },
     ];
   });

@@ -2,12 +2,16 @@
  * Submits the whole lines of a log file, for `verbatim submit --position`. The ID of a line follows from the key, the
  * number of rotations and its number, so a line that is sent again after a crash or a timeout is not ordered twice.
  */
-import { accessSync, constants, existsSync } from 'node:fs';
+import { accessSync, constants, existsSync, realpathSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { formatPosition } from '../../api/formats/positions.ts';
 import { exitCodes, Failure } from '../../base/failure.ts';
 import type { Client } from '../../client/client.ts';
 import { retryPauseMs } from '../../client/reader.ts';
 import { isRejectionStatus } from '../../client/request.ts';
+import { acquireLock } from '../machine/processes.ts';
+import { findProblem } from './connection.ts';
 import { describeInput, type Input, type SignData } from './envelopes.ts';
 import { FollowedFile, type Line, pollMs } from './followed-file.ts';
 import {
@@ -33,6 +37,23 @@ export type FollowSettings = {
 
 type OnResult = (input: Input, result: Result) => Promise<void>;
 
+/** While the log does not grow, the command asks this often whether the chain still has its lines. */
+const chainCheckMs = 60_000;
+
+/** A pruned block will never be compared. Any other error leaves the question open. */
+const trueIfPruned = (error: unknown) => findProblem(error)?.code === 'pruned' || undefined;
+
+function onLoss(message: string): void {
+  console.error(message);
+  process.exitCode ??= exitCodes.failed;
+}
+
+/** Holds the lock until the process ends. Two commands would overwrite each other's position with an earlier one. */
+async function lockPosition(path: string): Promise<void> {
+  if (await acquireLock(`position ${join(realpathSync(dirname(path)), basename(path))}`)) return;
+  throw new Failure('failed', `Another \`verbatim submit\` is running with the position ${path}.`);
+}
+
 export async function submitFollowed(
   client: Client,
   signData: SignData,
@@ -41,6 +62,7 @@ export async function submitFollowed(
 ): Promise<void> {
   const { file: path, idempotencyKey: key, follow } = settings;
   const store = (position: FollowedPosition) => writePosition(settings.position, key, position);
+  await lockPosition(settings.position);
   let position = readPosition(settings.position, key);
   if (position === undefined) {
     if (!follow) accessSync(path, constants.R_OK);
@@ -48,12 +70,42 @@ export async function submitFollowed(
     await store(position);
   }
   if (!existsSync(path)) console.error(`${path} does not exist${follow ? ' yet' : ''}.`);
-  const file = new FollowedFile(path, position, store);
-  const submit = (lines: readonly Line[]) =>
-    submitUntilFinal(client, inputsOf(lines, settings), signData, settings, onResult);
+  const file = new FollowedFile(path, position, { store, onLoss });
+  let { block } = position;
+  let checkedAtMs = Number.NEGATIVE_INFINITY;
+  /** True if the chain has the lines that were certified so far, or their loss is reported. */
+  const checkChain = async (): Promise<boolean> => {
+    checkedAtMs = performance.now();
+    const isKept = block === undefined || (await client.isInChain(block).catch(trueIfPruned));
+    if (isKept === false) {
+      onLoss(
+        `A restore has abandoned block ${block}, which had lines of ${path}. They are not submitted again. \`verbatim get tx --idempotency-key\` shows which lines the chain has.`,
+      );
+      block = undefined;
+    }
+    return isKept !== undefined;
+  };
+  const submit = async (lines: readonly Line[]) => {
+    let newest: Result['block'];
+    await submitUntilFinal(
+      client,
+      inputsOf(lines, settings),
+      signData,
+      settings,
+      (input, result) => {
+        newest = result.block ?? newest;
+        return onResult(input, result);
+      },
+    );
+    // The new block is read first, so that a restore cannot fall between it and the check of the old one.
+    const header = newest && (await client.header(Number(newest.number)).catch(() => undefined));
+    if (header && (await checkChain())) block = formatPosition(Number(header.number), header.hash);
+    return block;
+  };
   try {
     for (;;) {
       if (await file.advance(submit)) continue;
+      if (performance.now() - checkedAtMs > chainCheckMs) await checkChain();
       if (!follow) break;
       await sleep(pollMs);
     }

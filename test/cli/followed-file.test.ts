@@ -14,14 +14,14 @@ import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.jobs = 8;
-const notes: string[] = [];
-t.intercept(console, 'error', { value: (note: string) => notes.push(note) });
 
 /** A log, its rotations as logrotate makes them, and a chain that takes each ID once. */
 async function createLog(t: Test) {
   const folder = await makeTempFolder(t);
   const [path, positionFile] = [join(folder, 'app.log'), join(folder, 'app.log.position')];
   const ordered = new Map<string, string>();
+  const notes: string[] = [];
+  const onLoss = (note: string) => notes.push(note);
   let file: FollowedFile | undefined;
   let clock = Date.now() / 1000;
   // The clock of a file system is too coarse for steps that follow each other at once.
@@ -52,7 +52,7 @@ async function createLog(t: Test) {
     /** Returns all lines that are ordered. With `isKilled`, it ends before it learns of its first submission. */
     async read({ isKilled = false } = {}): Promise<string[]> {
       if (!fs.existsSync(positionFile)) await store(firstPosition(path));
-      file ??= new FollowedFile(path, readPosition(positionFile, 'key')!, store);
+      file ??= new FollowedFile(path, readPosition(positionFile, 'key')!, { store, onLoss });
       const submit = async (lines: readonly Line[]) => {
         for (const { fileIndex, number, bytes } of lines) {
           const id = `${fileIndex} ${number}`;
@@ -60,6 +60,7 @@ async function createLog(t: Test) {
           ordered.set(id, `${bytes}`);
         }
         if (isKilled) throw new Error('killed');
+        return undefined;
       };
       try {
         while (await file.advance(submit));
@@ -69,7 +70,7 @@ async function createLog(t: Test) {
       }
       return [...ordered.values()];
     },
-    notes: () => notes.filter((note) => note.startsWith(path)),
+    notes: () => notes,
   };
   t.teardown(log.stop);
   return log;
@@ -196,6 +197,110 @@ t.test('followed file: a replaced file continues, unless its lines were changed'
   }
 });
 
+type Log = Awaited<ReturnType<typeof createLog>>;
+
+/** Each rotates a log that has the line `a`, and leaves the line `lost` where the command does not read it. */
+const losses: Readonly<Record<string, (log: Log) => void>> = {
+  'a number before the extension'(log) {
+    fs.renameSync(log.path, log.path.replace('.log', '.2.log'));
+    log.write('lost\n');
+    fs.renameSync(log.path, log.path.replace('.log', '.1.log'));
+  },
+  'numbers that rise with time'(log) {
+    fs.renameSync(log.path, `${log.path}.1`);
+    log.write('lost\n');
+    fs.renameSync(log.path, `${log.path}.2`);
+  },
+  'a change to dates'(log) {
+    log.rotate('rename');
+    log.write('lost\n');
+    fs.renameSync(log.path, `${log.path}-20270106`);
+  },
+  'another folder'(log) {
+    const old = join(log.path, '../old');
+    fs.mkdirSync(old);
+    fs.renameSync(log.path, join(old, 'app.log.2'));
+    log.write('lost\n');
+    fs.renameSync(log.path, join(old, 'app.log.1'));
+  },
+  ...Object.fromEntries(
+    (['rename', 'copy'] as const).map((how) => [
+      `a deleted file after a ${how}`,
+      (log: Log) => {
+        for (const text of ['', 'lost\n', '']) {
+          log.write(text);
+          log.rotate(how);
+        }
+        fs.rmSync(`${log.path}.2`);
+      },
+    ]),
+  ),
+  'a compression that it cannot read'(log) {
+    log.rotate('rename');
+    log.write('lost\n');
+    log.rotate('rename');
+    fs.renameSync(`${log.path}.1`, `${log.path}.1.zst`);
+  },
+};
+
+for (const [title, lose] of Object.entries(losses))
+  for (const isStopped of [false, true])
+    t.test(`followed file: reports ${title}, ${isStopped ? 'stopped' : 'held up'}`, async (t) => {
+      const log = await createLog(t);
+      log.write('a\n');
+      await log.read();
+      if (isStopped) await log.stop();
+      lose(log);
+      log.write('b\n');
+      t.strictSame(await log.read(), ['a', 'b']);
+      t.equal(log.notes().length, 1, log.notes().join());
+    });
+
+t.test('followed file: reports nothing after one rotation of any kind that it sees', async (t) => {
+  const log = await createLog(t);
+  fs.mkdirSync(join(log.path, '../old'));
+  const names = ['old/app.log.1', 'app.log.7', 'app.3.log', 'app.log-20270106'];
+  for (const name of names) {
+    log.write(`${name}\n`);
+    await log.read();
+    fs.renameSync(log.path, join(log.path, '..', name));
+  }
+  log.write('last\n');
+  t.strictSame([await log.read(), log.notes()], [[...names, 'last'], []]);
+});
+
+t.test('followed file: reports nothing after one rotation with rising numbers', async (t) => {
+  const log = await createLog(t);
+  log.write('earlier\n', `${log.path}.6`);
+  log.write('a\n');
+  await log.read();
+  await log.stop();
+  fs.renameSync(log.path, `${log.path}.7`);
+  log.write('b\n');
+  t.strictSame([await log.read(), log.notes()], [['a', 'b'], []]);
+});
+
+for (const isStopped of [false, true])
+  t.test(`followed file: reports a late line in a file that it has left`, async (t) => {
+    const log = await createLog(t);
+    log.write('a\n');
+    await log.read();
+    log.rotate('rename');
+    log.write('b\n');
+    await log.read();
+    if (isStopped) await log.stop();
+    log.write('late\n', `${log.path}.1`);
+    if (!isStopped) fs.rmSync(`${log.path}.1`);
+    t.strictSame(await log.read(), ['a', 'b']);
+    t.match(log.notes(), { length: 1, 0: /from byte 2 on/ });
+  });
+
+t.test('followed file: reports lines that end with carriage returns alone', async (t) => {
+  const log = await createLog(t);
+  log.write('a\rb\r');
+  t.strictSame([await log.read(), log.notes().length], [[], 1]);
+});
+
 t.test('format 20 (first commit 27b97627): a stored position continues its log', async (t) => {
   const folder = await makeTempFolder(t);
   const vector = join(root, 'test/vectors/released/followed-log-20.json');
@@ -204,7 +309,10 @@ t.test('format 20 (first commit 27b97627): a stored position continues its log',
   const [path, positionFile] = [join(folder, 'app.log'), join(folder, 'app.position')];
   fs.appendFileSync(path, '{"event":"logout"}\n');
   const store = (position: FollowedPosition) => writePosition(positionFile, 'app', position);
-  const file = new FollowedFile(path, readPosition(positionFile, 'app')!, store);
+  const file = new FollowedFile(path, readPosition(positionFile, 'app')!, {
+    store,
+    onLoss: (message) => t.fail(message),
+  });
   const submitted: Line[] = [];
   while (await file.advance(async (lines) => void submitted.push(...lines)));
   await file.close();

@@ -1,7 +1,15 @@
 /** `verbatim submit --lines`: lines as they arrive, their numbers, and repeats. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  copyFileSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
@@ -103,6 +111,7 @@ t.test('submit --follow: orders each whole line once, across a rotation and a ki
   writeFileSync(log, 'a\n{"pay":10');
   const killed = start(...flags, '--follow');
   await until(() => channel.waitingSubmissions === 1);
+  t.match(await run('', ...flags), { code: 1, stderr: /Another `verbatim submit`/ });
   killed.kill('SIGKILL');
   await until(() => channel.waitingSubmissions === 0);
   appendFileSync(log, `00}\n${'x'.repeat(2000)}\n \n`);
@@ -126,6 +135,18 @@ t.test('submit --follow: orders each whole line once, across a rotation and a ki
   t.strictSame(await stored(), lines);
   const find = 'get tx --idempotency-key app --index 1 --line 2 --data'.split(' ');
   t.match(await verbatim(find, environment), { code: 0, stdout: /^b$/ });
+
+  t.match(await run('', ...flags), { code: 0 });
+  const kept = readFileSync(position, 'utf8');
+  // As after a restore, the chain has another block under the number in the position.
+  writeFileSync(position, kept.replace(/@\w{64}/, `@${'0'.repeat(64)}`));
+  t.match(await run('', ...flags), { code: 1, stderr: /A restore has abandoned block/ });
+  writeFileSync(position, kept);
+  renameSync(log, `${log}.3`);
+  writeFileSync(log, 'after a gap\n');
+  rmSync(`${log}.1`);
+  t.match(await run('', ...flags), { code: 1, stderr: /number 2 is gone/ });
+  lines.push('after a gap');
 
   rmSync(position);
   writeFileSync(log, 'd\ne\nf\ng\nh\n');
