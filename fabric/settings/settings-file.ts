@@ -22,6 +22,8 @@ export type Address = {
 /** A setting that is not empty. `source` names it in errors. */
 type Value = { readonly value: unknown; readonly source: string };
 
+type Parse<T> = (value: unknown) => T | undefined;
+
 const units: Readonly<Record<string, number>> = { k: 1_024, m: 1_024 ** 2, g: 1_024 ** 3 };
 const trueTexts = ['1', 't', 'T', 'TRUE', 'true', 'True'];
 const falseTexts = ['0', 'f', 'F', 'FALSE', 'false', 'False'];
@@ -43,6 +45,8 @@ export function findSettingsFile(folders: readonly string[]): string {
 export class SettingsFile {
   readonly #file: string;
   readonly #settings: unknown;
+  /** The same with each number as it is written, for the settings that are texts. */
+  readonly #texts: unknown;
   readonly #environment: Environment;
   /** Keys that were read, in lower case. */
   readonly #known = new Set<string>();
@@ -51,6 +55,7 @@ export class SettingsFile {
     this.#file = file;
     this.#environment = environment;
     this.#settings = readYaml(file);
+    this.#texts = readYaml(file, 'as written');
   }
 
   /** `{ File: path }` stands for the content of that file, as does the variable `ORDERER_…_FILE`. */
@@ -58,19 +63,18 @@ export class SettingsFile {
     const variable = `${variableOf(key)}_FILE`;
     const path = this.#environment[variable];
     if (path && this.#find(key) === undefined) return readValueFile(path, variable);
-    return this.#read(key, 'a text', fallback, (value) => {
+    return this.#readTexts(key, 'a text', fallback, (value) => {
       const file = isSection(value) ? member(value, 'File') : undefined;
       if (typeof file === 'string') return readValueFile(file, `${key} in ${this.#file}`);
-      return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
+      return typeof value === 'string' ? value : undefined;
     });
   }
 
   /** As `text`, and no error shows the value. */
   secret(key: string): string {
-    const { value = '', source } = this.#find(key) ?? {};
+    const { value = '', source } = this.#find(key, this.#texts) ?? {};
     const isFile = isSection(value) && typeof member(value, 'File') === 'string';
-    // A longer number has lost digits.
-    if (typeof value === 'string' || Number.isSafeInteger(value) || isFile) return this.text(key);
+    if (typeof value === 'string' || isFile) return this.text(key);
     throw new SettingsError(`${source} must be a text: put it in quotes`);
   }
 
@@ -134,12 +138,11 @@ export class SettingsFile {
 
   /** A YAML list, or a text such as `[a, b]`. */
   list(key: string): readonly string[] {
-    return this.#read(key, 'a list of texts', [], (value) => {
+    return this.#readTexts(key, 'a list of texts', [], (value) => {
       const text = typeof value === 'string' ? value.replace(/^\[(.*)\]$/s, '$1') : undefined;
       const items = text === undefined ? value : text.split(',').map((item) => item.trim());
-      const isList =
-        Array.isArray(items) && items.every((item) => ['string', 'number'].includes(typeof item));
-      return isList ? items.map(String).filter((item) => item !== '') : undefined;
+      const isList = Array.isArray(items) && items.every((item) => typeof item === 'string');
+      return isList ? items.filter((item) => item !== '') : undefined;
     });
   }
 
@@ -148,18 +151,11 @@ export class SettingsFile {
     key: string,
     names: readonly Name[],
   ): readonly Record<Name, string>[] {
-    return this.#read(key, `a list whose entries have ${names.join(' and ')}`, [], (value) => {
+    return this.#readTexts(key, `a list whose entries have ${names.join(' and ')}`, [], (value) => {
       if (!Array.isArray(value) || !value.every(isSection)) return undefined;
       const rows = value.map((entry) => names.map((name) => [name, member(entry, name)] as const));
-      if (!rows.flat().every(([, text]) => ['string', 'number'].includes(typeof text)))
-        return undefined;
-      return rows.map(
-        (row) =>
-          Object.fromEntries(row.map(([name, text]) => [name, String(text)])) as Record<
-            Name,
-            string
-          >,
-      );
+      if (!rows.flat().every(([, text]) => typeof text === 'string')) return undefined;
+      return rows.map((row) => Object.fromEntries(row) as Record<Name, string>);
     });
   }
 
@@ -196,13 +192,12 @@ export class SettingsFile {
     });
   }
 
-  #read<T>(
-    key: string,
-    expected: string,
-    fallback: T,
-    parse: (value: unknown) => T | undefined,
-  ): T {
-    const found = this.#find(key);
+  #readTexts<T>(key: string, expected: string, fallback: T, parse: Parse<T>): T {
+    return this.#read(key, expected, fallback, parse, this.#texts);
+  }
+
+  #read<T>(key: string, expected: string, fallback: T, parse: Parse<T>, tree = this.#settings): T {
+    const found = this.#find(key, tree);
     if (found === undefined) return fallback;
     const parsed = parse(found.value);
     if (parsed !== undefined) return parsed;
@@ -210,12 +205,12 @@ export class SettingsFile {
     throw new SettingsError(`${found.source} must be ${expected}, not ${shown}`);
   }
 
-  #find(key: string): Value | undefined {
+  #find(key: string, tree = this.#settings): Value | undefined {
     this.#known.add(key.toLowerCase());
     const variable = variableOf(key);
     const override = this.#environment[variable];
     if (override) return { value: override, source: `environment variable ${variable}` };
-    let value = this.#settings;
+    let value = tree;
     const names = key.split('.');
     for (const [index, name] of names.entries()) {
       if (value === undefined || value === null) return undefined;

@@ -303,10 +303,25 @@ t.test('settings: an HSM is named as in Fabric, in any letter case', async (t) =
     security: 256, SoftwareVerify: true, Immutable: false, KeyIDs: [{ ski: AB, id: first }] } } }`;
   const { token, warnings } = await read(t, yaml, { ORDERER_GENERAL_BCCSP_PKCS11_ALTID: 'other' });
   const keyIds = new Map([['ab', 'first']]);
-  t.strictSame(token, { library: 'a.so', label: 'L', pin: '98765432', keyIds, altId: 'other' });
+  t.strictSame(token, {
+    library: 'a.so',
+    label: 'L',
+    pin: '98765432',
+   
+    keyIds,
+    altId: 'other',
+  });
   t.strictSame(warnings, []);
   t.equal((await read(t, yaml, { ORDERER_GENERAL_BCCSP_PKCS11_PIN: '0012' })).token?.pin, '0012');
   t.equal((await read(t, yaml, { ORDERER_GENERAL_BCCSP_DEFAULT: 'SW' })).token, undefined);
+});
+
+t.test('settings: a text that looks like a number is taken as it is written', async (t) => {
+  for (const text of ['01234567', '0x10', '0o17', '1e3', '1.50', '+1', '76543210000000000001']) {
+    const section = `{ Library: a, Label: ${text}, Pin: ${text}, KeyIds: [{ SKI: ${text}, ID: ${text} }] }`;
+    const { token } = await read(t, `General: { BCCSP: { Default: PKCS11, PKCS11: ${section} } }`);
+    t.strictSame([token?.label, token?.pin, ...token!.keyIds], [text, text, [text, text]]);
+  }
 });
 
 t.test('settings: no error shows the PIN', async (t) => {
@@ -315,8 +330,6 @@ t.test('settings: no error shows the PIN', async (t) => {
   for (const pin of [
     '[7654321]',
     '{ a: 7654321 }',
-    '7654321.5',
-    '76543210000000000001',
     '*7654321',
     '|7654321',
     '"a" 7654321',
