@@ -17,6 +17,7 @@ import type { Channel, Registrar } from './channels/channel.ts';
 import { submitConfigUpdate } from './channels/config-update.ts';
 import type { FabricRegistrar, RegistrarOptions } from './channels/registrar.ts';
 import { GrpcServer } from './grpc/server.ts';
+import { beginPinAttempt } from './hsm/refused-pin.ts';
 import { Token } from './hsm/token.ts';
 import { fabricMetrics } from './operations/channel-metrics.ts';
 import type { LogLevels } from './operations/log-levels.ts';
@@ -105,7 +106,13 @@ async function open(
   /** Set when all servers listen. */
   let serving: OrdererChannels | undefined;
   let listResuming = (): readonly Channel[] => [];
-  const token = settings.token && new Token(settings.token, logs('bccsp_p11'));
+  const token =
+    settings.token &&
+    new Token(
+      settings.token,
+      logs('bccsp_p11'),
+      await beginPinAttempt(settings.ledgerFolder, settings.token.pinAttempt),
+    );
   closers.push(() => token?.close());
   const credentials = openCredentials(host, settings, () => serving, log, token);
   closers.push(credentials.close);

@@ -2,8 +2,8 @@
 # Creates the system of the image in the folder $1: Node, and the files of a few Debian packages.
 set -eu
 image=$1
-# Node needs libatomic1 from version 25 on.
-packages='base-files busybox libc6 libatomic1 libgcc-s1 libstdc++6
+# Node needs libatomic1 from version 25 on. The libraries of HSMs, such as SoftHSM's, need libssl3.
+packages='base-files busybox libc6 libatomic1 libgcc-s1 libstdc++6 libssl3
   libibverbs1 ibverbs-providers librdmacm1 libnl-3-200 libnl-route-3-200
   libcap2 libcap2-bin libcap-ng0'
 

@@ -14,6 +14,10 @@ export type TokenSettings = {
   readonly library: string;
   readonly label: string;
   readonly pin: string;
+  /** See `refused-pin.ts`. */
+  readonly pinAttempt: number;
+  /** True once the token has accepted the PIN, in this process or an earlier one. */
+  readonly isPinProved?: boolean;
   /** The `CKA_ID` of keys, as text, by their SKI in hex. */
   readonly keyIds: ReadonlyMap<string, string>;
   /** That of all other keys. If it is empty, their `CKA_ID` is their SKI. */
@@ -40,12 +44,14 @@ export class Sessions {
   /** By public key in PEM. */
   readonly #keys = new Map<string, Key>();
   #pinError: PinError | undefined;
+  #isPinProved: boolean;
 
   /** Throws if the library cannot be used. */
   constructor(binding: typeof Pkcs11, settings: TokenSettings) {
     this.#binding = binding;
     this.#settings = settings;
-    this.#library = new binding.PKCS11();
+    this.#isPinProved = settings.isPinProved === true;
+    this.#library = withFunctionNames(new binding.PKCS11());
     try {
       this.#library.load(settings.library);
     } catch (error) {
@@ -119,17 +125,31 @@ export class Sessions {
 
   #openSession(): Buffer {
     if (this.#pinError !== undefined) throw this.#pinError;
-    const session = this.#library.C_OpenSession(this.#findSlot(), this.#binding.CKF_SERIAL_SESSION);
+    const { CKF_SERIAL_SESSION, CKF_RW_SESSION, CKF_USER_PIN_FINAL_TRY, CKU_USER } = this.#binding;
+    const slot = this.#findSlot();
+    // This holds even if the record of a refusal is lost with each start, as in a container without a volume.
+    if (!this.#isPinProved && this.#library.C_GetTokenInfo(slot).flags & CKF_USER_PIN_FINAL_TRY)
+      throw new Error(
+        'a further wrong PIN would lock it, so log in once with the tool of its vendor',
+      );
+    // Fabric's sessions may write, so libraries that refuse other ones work there.
+    const session =
+      attempt(() => this.#library.C_OpenSession(slot, CKF_SERIAL_SESSION)) ??
+      this.#library.C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION);
     try {
-      this.#library.C_Login(session, this.#binding.CKU_USER, this.#settings.pin);
+      this.#library.C_Login(session, CKU_USER, this.#settings.pin);
     } catch (error) {
       const name = nameOf(error);
       if (name === 'CKR_USER_ALREADY_LOGGED_IN') return session;
       this.#closeSession(session);
-      if (name.startsWith('CKR_PIN_'))
-        this.#pinError = new PinError(`it refuses General.BCCSP.PKCS11.Pin (${name})`);
+      // A vendor may have a number of its own for a wrong PIN.
+      if (name.startsWith('CKR_PIN_') || (name === 'CKR_VENDOR_DEFINED' && !this.#isPinProved))
+        this.#pinError = new PinError(
+          `it refuses General.BCCSP.PKCS11.Pin (${(error as Error).message})`,
+        );
       throw this.#pinError ?? error;
     }
+    this.#isPinProved = true;
     return session;
   }
 
@@ -168,9 +188,30 @@ export class Sessions {
   }
 }
 
-/** The binding names a return value of the library, such as `CKR_PIN_LOCKED`, only at the start of the message. */
-export const nameOf = (error: unknown): string =>
-  /^CKR_\w+/.exec((error as Error).message)?.[0] ?? '';
+/** The name of the value that the library has returned, such as `CKR_PIN_LOCKED`. */
+const nameOf = (error: unknown): string => /CKR_\w+/.exec((error as Error).message)?.[0] ?? '';
+
+/** The binding's errors have only that name. A vendor's manual explains its own errors by function and number. */
+function withFunctionNames(library: Pkcs11.PKCS11): Pkcs11.PKCS11 {
+  const call = (name: string, args: unknown[]): unknown => {
+    const explain = (error: Error & { code?: number }): never => {
+      if (!error.code) throw error;
+      throw new Error(`${name} returns ${nameOf(error)}, 0x${error.code.toString(16)}`);
+    };
+    try {
+      const result = Reflect.get(library, name).apply(library, args);
+      return result instanceof Promise ? result.catch(explain) : result;
+    } catch (error) {
+      return explain(error as Error);
+    }
+  };
+  return new Proxy(library, {
+    get:
+      (_, name: string) =>
+      (...args: unknown[]) =>
+        call(name, args),
+  });
+}
 
 /** Fabric's identifier of a key: SHA-256 of its uncompressed point, whatever the certificate's extension says. */
 function skiOf(publicKey: KeyObject): Buffer {

@@ -3,7 +3,7 @@
  * the settings, so that the PIN is in no command line.
  */
 import { packageFolder } from '../../base/version.ts';
-import { nameOf, PinError, Sessions, type TokenSettings } from './sessions.ts';
+import { PinError, Sessions, type TokenSettings } from './sessions.ts';
 
 export type SignRequest = {
   readonly id: number;
@@ -30,9 +30,7 @@ async function sign({ key, message }: SignRequest): Promise<SignAnswer['result']
   try {
     return await (await sessions!).sign(key, message);
   } catch (error) {
-    const name = nameOf(error);
-    const why = name === '' ? (error as Error).message : `the library returns ${name}`;
-    return { why, isFinal: error instanceof PinError };
+    return { why: (error as Error).message, isFinal: error instanceof PinError };
   }
 }
 

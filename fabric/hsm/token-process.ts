@@ -10,6 +10,7 @@ import type { Failure, SignAnswer, SignRequest } from './token-main.ts';
 
 /** The first answer includes the connection to the HSM, and the login. */
 const answerSecondsMax = { first: 30, later: 5 };
+export const laterAnswerMsMax = 1_000 * answerSecondsMax.later;
 const exitMsMax = 1_500;
 
 type OpenRequest = { readonly resolve: (result: SignAnswer['result']) => void; seconds: number };

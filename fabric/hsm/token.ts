@@ -7,39 +7,49 @@ import { toUtf8 } from '../../ledger/protobuf.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { Purpose } from '../../orderer/signing/orderer-signer.ts';
 import type { KeyDevice } from './key-device.ts';
+import { adviseOnPin } from './refused-pin.ts';
 import type { TokenSettings } from './sessions.ts';
 import { Shares } from './shares.ts';
-import { TokenProcess } from './token-process.ts';
+import type { SignAnswer } from './token-main.ts';
+import { laterAnswerMsMax, TokenProcess } from './token-process.ts';
 
 type KeyState = {
   problem: string | undefined;
   /** Since the last answer. */
   idleSeconds: number;
   trial: Promise<unknown> | undefined;
+  hasSigned: boolean;
 };
 
 /** No other signed message begins with this. */
 const trialMessage = toUtf8('verbatim/key-trial/1');
-/** `missing`: the token signs with another key, so this one has probably been deleted after a renewal. */
-const trialSeconds = { usable: 5, lost: 2, missing: 60 };
+/**
+ * While the token signs with another key, one that fails is `new` if it has never signed. Otherwise it is `missing`, and
+ * has probably been deleted after a renewal.
+ */
+const trialSeconds = { usable: 5, lost: 2, new: 5, missing: 60 };
 const untried = 'the HSM has not signed with this key yet';
 
 export class Token implements KeyDevice {
-  readonly #settings: TokenSettings;
+  #settings: TokenSettings;
   readonly #log: Log;
+  readonly #recordRefusal: () => Promise<void>;
   readonly #shares = new Shares();
   /** One for each key that `signcerts` has had since the start. */
   readonly #keys = new Map<string, KeyState>();
   readonly #listeners = new Set<() => void>();
   readonly #timer = setInterval(() => this.#countSecond(), 1_000).unref();
   #process: TokenProcess;
+  /** Those that look for a new key, or finish their signatures after such a one has replaced them. */
+  readonly #otherProcesses = new Set<TokenProcess>();
   /** True after the token has refused the PIN. */
   #isFinal = false;
   #isClosed = false;
   /** Defined while no key is usable. */
   problem: string | undefined = untried;
 
-  constructor(settings: TokenSettings, log: Log) {
+  constructor(settings: TokenSettings, log: Log, recordRefusal: () => Promise<void>) {
+    this.#recordRefusal = recordRefusal;
     this.#settings = settings;
     this.#log = log;
     this.#process = new TokenProcess(settings);
@@ -74,37 +84,63 @@ export class Token implements KeyDevice {
     );
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.#isClosed = true;
     clearInterval(this.#timer);
-    return this.#process.close();
+    await Promise.all([this.#process, ...this.#otherProcesses].map((each) => each.close()));
   }
 
   #stateOf(key: string): KeyState {
     let state = this.#keys.get(key);
     if (state === undefined) {
-      state = { problem: untried, idleSeconds: 0, trial: undefined };
+      state = { problem: untried, idleSeconds: 0, trial: undefined, hasSigned: false };
       this.#keys.set(key, state);
       this.#try(key, state);
     }
     return state;
   }
 
-  #try(key: string, state: KeyState): void {
-    state.trial = this.#sign(key, state, trialMessage).then(() => {
+  #try(key: string, state: KeyState, isNew = false): void {
+    const trial = isNew ? this.#tryInNewProcess(key, state) : this.#sign(key, state, trialMessage);
+    state.trial = trial.then(() => {
       state.trial = undefined;
     });
   }
 
+  /** Some libraries see only the keys that existed at their start. The process that finds the key signs from then on. */
+  async #tryInNewProcess(key: string, state: KeyState): Promise<void> {
+    let spare = new TokenProcess(this.#settings);
+    this.#otherProcesses.add(spare);
+    const result = await spare.sign(key, trialMessage);
+    if (result instanceof Uint8Array && !this.#isClosed) {
+      this.#otherProcesses.delete(spare);
+      [this.#process, spare] = [spare, this.#process];
+      this.#otherProcesses.add(spare);
+    }
+    await this.#onResult(state, result);
+    const close = () => spare.close().then(() => this.#otherProcesses.delete(spare));
+    setTimeout(close, result instanceof Uint8Array ? laterAnswerMsMax : 0).unref();
+  }
+
   async #sign(key: string, state: KeyState, message: Uint8Array): Promise<Uint8Array | undefined> {
-    const result = await this.#process.sign(key, message);
+    return this.#onResult(state, await this.#process.sign(key, message));
+  }
+
+  async #onResult(state: KeyState, result: SignAnswer['result']): Promise<Uint8Array | undefined> {
     state.idleSeconds = 0;
     if (result instanceof Uint8Array) {
+      if (!state.hasSigned) this.#settings = { ...this.#settings, isPinProved: true };
+      state.hasSigned = true;
       this.#setProblem(state, undefined);
       return result;
     }
-    this.#isFinal ||= result.isFinal === true;
-    const remedy = result.isFinal ? ': correct it, and start the orderer again' : '';
+    if (result.isFinal && !this.#isFinal) {
+      this.#isFinal = true;
+      await this.#recordRefusal().catch(({ message: why }) =>
+        this.#log({ level: 'error', message: 'refusal of the PIN is not recorded', why }),
+      );
+    }
+    const remedy = result.isFinal ? `: ${adviseOnPin(this.#settings.pinAttempt)}` : '';
     this.#setProblem(
       state,
       `the HSM token "${this.#settings.label}" cannot sign: ${result.why}${remedy}`,
@@ -126,17 +162,18 @@ export class Token implements KeyDevice {
 
   #countSecond(): void {
     this.#shares.countSecond();
-    this.#process.countSecond();
+    for (const each of [this.#process, ...this.#otherProcesses]) each.countSecond();
     const isLost = this.problem !== undefined || this.#process.failure !== undefined;
     const keys = [...this.#keys];
     for (const [, state] of keys) state.idleSeconds++;
     if (this.#isFinal || keys.some(([, { trial }]) => trial !== undefined)) return;
-    const due = keys.filter(([, { problem, idleSeconds }]) => {
-      const kind = problem === undefined ? 'usable' : 'missing';
+    const due = keys.filter(([, { problem, idleSeconds, hasSigned }]) => {
+      const kind = problem === undefined ? 'usable' : hasSigned ? 'missing' : 'new';
       return idleSeconds >= trialSeconds[isLost ? 'lost' : kind];
     });
     if (isLost && due.length > 0) this.#restart();
-    for (const [key, state] of isLost && due.length > 0 ? keys : due) this.#try(key, state);
+    for (const [key, state] of isLost && due.length > 0 ? keys : due)
+      this.#try(key, state, !isLost && !state.hasSigned);
   }
 
   /** Many libraries find a token that has returned only after a new initialisation. */

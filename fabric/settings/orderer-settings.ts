@@ -176,6 +176,7 @@ function readToken(file: SettingsFile): TokenSettings | undefined {
     library: required('Library'),
     label: required('Label'),
     pin: required('Pin', file.secret(`${tokenSection}.Pin`)),
+    pinAttempt: file.integer(`${tokenSection}.PinAttempt`, 1),
     keyIds: new Map(keyIds.map(({ SKI, ID }) => [SKI.toLowerCase(), ID])),
     altId: file.text(`${tokenSection}.AltID`),
   };

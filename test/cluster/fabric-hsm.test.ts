@@ -81,3 +81,24 @@ t.test(
     for (const id of network.orderers) t.notMatch(readLog(id), second.settings.pin);
   },
 );
+
+t.test(
+  'HSM: a refused PIN is tried once, however often the orderer is started',
+  { skip: skipReason() },
+  async (t) => {
+    const { home, fabric, tokens, readLog } = await startWithTokens(t);
+    await fabric('down');
+    const [token] = tokens as [SoftToken];
+    const file = homes.settingsFile(home, 1);
+    const right = readFileSync(file, 'utf8');
+    const logins = token.count('logins');
+    for (const settings of [right.replace(token.settings.pin, '98765431'), right]) {
+      writeFileSync(file, settings);
+      t.match(await fabric(), { code: 1 });
+      t.equal(token.count('logins'), logins + 1);
+    }
+    t.match(readLog(1), /is not tried again: .*PinAttempt to 2/);
+    writeFileSync(file, right.replace('Pin:', 'PinAttempt: 2, Pin:'));
+    t.match(await fabric(), { code: 0 });
+  },
+);

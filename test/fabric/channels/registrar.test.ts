@@ -228,7 +228,11 @@ t.test(
     const { mspId, certificate, privateKey } = network.identity(4);
     const soft = new SoftToken(join(network.home, 'hsm'), compileLibrary(network.home));
     soft.importKey(String(privateKey.export({ type: 'pkcs8', format: 'pem' })));
-    const token = new Token(soft.settings, () => {});
+    const token = new Token(
+      soft.settings,
+      () => {},
+      async () => {},
+    );
     t.teardown(() => token.close());
     const signer = signerInDevice(new X509Certificate(certificate), token);
     t.equal(await token.findProblem(signer.publicKeyPem), undefined);

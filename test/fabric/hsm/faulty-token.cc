@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <cstdlib>
+#include <cstring>
 #include <fstream>
 #include <mutex>
 #include <string>
@@ -17,6 +18,7 @@ CK_FUNCTION_LIST functions;
 std::string folder;
 std::mutex device;
 std::atomic<bool> wasRemoved;
+bool hadOneKey;
 
 bool has(const char* fault) { return access((folder + fault).c_str(), F_OK) == 0; }
 
@@ -32,6 +34,7 @@ CK_RV openSession(CK_SLOT_ID slot, CK_FLAGS flags, void* data, CK_NOTIFY notify,
   static CK_SESSION_HANDLE last;
   CK_SESSION_INFO info;
   if (isRemoved()) return CKR_DEVICE_REMOVED;
+  if (has("writing-only") && !(flags & CKF_RW_SESSION)) return CKR_ARGUMENTS_BAD;
   if (has("one-session") && real.C_GetSessionInfo(last, &info) == CKR_OK) return CKR_SESSION_COUNT;
   const CK_RV result = real.C_OpenSession(slot, flags, data, notify, session);
   last = *session;
@@ -40,7 +43,22 @@ CK_RV openSession(CK_SLOT_ID slot, CK_FLAGS flags, void* data, CK_NOTIFY notify,
 
 CK_RV login(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_UTF8CHAR* pin, CK_ULONG length) {
   count("logins");
+  if (has("vendor-error")) return CKR_VENDOR_DEFINED + 0x1234;
   return real.C_Login(session, user, pin, length);
+}
+
+CK_RV getTokenInfo(CK_SLOT_ID slot, CK_TOKEN_INFO* info) {
+  const CK_RV result = real.C_GetTokenInfo(slot, info);
+  if (has("final-try")) info->flags |= CKF_USER_PIN_FINAL_TRY;
+  return result;
+}
+
+/** As in nShield's library, a process that has started while a key was absent never finds it. */
+CK_RV findObjectsInit(CK_SESSION_HANDLE session, CK_ATTRIBUTE* wanted, CK_ULONG count) {
+  const auto idOf = [&] { return std::string(static_cast<char*>(wanted[1].pValue), wanted[1].ulValueLen); };
+  static const std::string firstId = idOf();
+  if (hadOneKey && idOf() != firstId) std::memset(wanted[1].pValue, 0, wanted[1].ulValueLen);
+  return real.C_FindObjectsInit(session, wanted, count);
 }
 
 CK_RV signInit(CK_SESSION_HANDLE session, CK_MECHANISM* mechanism, CK_OBJECT_HANDLE key) {
@@ -76,6 +94,9 @@ extern "C" CK_RV C_GetFunctionList(CK_FUNCTION_LIST** list) {
   functions = real = *found;
   functions.C_OpenSession = openSession;
   functions.C_Login = login;
+  functions.C_GetTokenInfo = getTokenInfo;
+  functions.C_FindObjectsInit = findObjectsInit;
+  hadOneKey = has("one-key");
   functions.C_SignInit = signInit;
   functions.C_Sign = sign;
   *list = &functions;

@@ -22,6 +22,10 @@ export type TokenFault =
   | 'crashing'
   | 'garbling'
   | 'one-session'
+  | 'one-key'
+  | 'writing-only'
+  | 'vendor-error'
+  | 'final-try'
   | 'slow'
   | 'serial';
 
@@ -52,7 +56,7 @@ export class SoftToken {
   constructor(folder: string, compiledLibrary: string) {
     const [library, label, pin] = [join(folder, 'library.so'), 'For Fabric', '98765432'];
     this.#folder = folder;
-    this.settings = { library, label, pin, keyIds: new Map(), altId: '' };
+    this.settings = { library, label, pin, pinAttempt: 1, keyIds: new Map(), altId: '' };
     mkdirSync(join(folder, 'tokens'), { recursive: true });
     copyFileSync(compiledLibrary, library);
     writeFileSync(join(folder, 'softhsm2.conf'), `directories.tokendir = ${folder}/tokens\n`);

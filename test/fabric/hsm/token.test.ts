@@ -23,7 +23,11 @@ async function createToken(t: Test, id?: string): Promise<SoftToken> {
 
 function open(t: Test, { settings }: SoftToken, changes: Partial<TokenSettings> = {}) {
   const lines: LogEntry[] = [];
-  const token = new Token({ ...settings, ...changes }, (entry) => lines.push(entry));
+  const token = new Token(
+    { ...settings, ...changes },
+    (entry) => lines.push(entry),
+    async () => {},
+  );
   t.teardown(() => token.close());
   /** The number of valid signatures among this many. The verifier refuses a high s. */
   async function sign(count: number): Promise<number> {
@@ -73,7 +77,10 @@ t.test(
     const findProblem = (changes: Partial<TokenSettings>) =>
       open(t, soft, changes).token.findProblem(key);
     const pin = await findProblem({ pin: 'secret' });
-    t.match(pin, /refuses General\.BCCSP\.PKCS11\.Pin \(CKR_PIN_INCORRECT\): correct it/);
+    t.match(
+      pin,
+      /refuses General\.BCCSP\.PKCS11\.Pin \(C_Login returns CKR_PIN_INCORRECT, 0xa0\): correct it/,
+    );
     t.notMatch(pin, 'secret');
     t.match(await findProblem({ label: 'other' }), /"other" .*no token/);
     t.match(
@@ -112,7 +119,7 @@ t.test('token: requests wait if it allows only one session', { skip: skipReason(
 });
 
 for (const [fault, why] of [
-  ['removed', /the library returns CKR_DEVICE_REMOVED$/],
+  ['removed', /C_OpenSession returns CKR_DEVICE_REMOVED, 0x32$/],
   ['hung', /not answered .*5 s$/],
   ['crashing', /has ended \(1\)$/],
   ['garbling', /not fit/],
@@ -136,3 +143,46 @@ for (const [fault, why] of [
     },
   );
 }
+
+t.test(
+  "token: a vendor's own refusal is shown and not repeated, and the last try is never used",
+  { skip: skipReason() },
+  async (t) => {
+    const soft = await createToken(t);
+    soft.inject('vendor-error');
+    t.match(
+      await open(t, soft).token.findProblem(key),
+      /C_Login returns CKR_VENDOR_DEFINED, 0x80001234/,
+    );
+    soft.inject('final-try');
+    t.match(await open(t, soft).token.findProblem(key), /would lock it/);
+    t.equal(soft.count('logins'), 1);
+  },
+);
+
+t.test(
+  'token: signs if the library refuses read-only sessions',
+  { skip: skipReason() },
+  async (t) => {
+    const soft = await createToken(t);
+    soft.inject('writing-only');
+    t.equal(await open(t, soft).token.findProblem(key), undefined);
+  },
+);
+
+t.test('token: finds a key that is newer than its library', { skip: skipReason() }, async (t) => {
+  const soft = await createToken(t);
+  soft.inject('one-key');
+  const { token, sign } = open(t, soft);
+  await token.findProblem(key);
+  const renewed = generateSigner('p256');
+  soft.importKey(renewed.privateKeyPem);
+  soft.end('one-key');
+  t.match(await token.findProblem(renewed.signer.publicKeyPem), /no private key/);
+  let failures = 0;
+  await until(async () => {
+    failures += 5 - (await sign(5));
+    return token.problemOf(renewed.signer.publicKeyPem) === undefined;
+  });
+  t.strictSame([failures, await sign(5)], [0, 5]);
+});

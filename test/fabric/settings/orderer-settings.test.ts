@@ -307,7 +307,7 @@ t.test('settings: an HSM is named as in Fabric, in any letter case', async (t) =
     library: 'a.so',
     label: 'L',
     pin: '98765432',
-   
+    pinAttempt: 1,
     keyIds,
     altId: 'other',
   });
