@@ -3,6 +3,9 @@
  * violate the protocol. Of two orderers the one with the lower ID dials; the other one may ask it
  * to do so with a dial request. Handshakes are left to `pending-connections.ts`.
  *
+ * An orderer that returns at a new address would wait for the DNS caches of those that dial it. So until it has had a
+ * connection with such a peer, it dials that peer too, after a pause in which the usual way succeeds if it can.
+ *
  * Votes are not signed, so an orderer could go on voting after the device with its key is lost. But it could certify
  * no block and change no view, and the others would count on it. So it has no connections until the device is back.
  */
@@ -19,6 +22,8 @@ import type { PeerId, PeerInfo } from './transport.ts';
 
 /** A connection that lasts for less counts as a short one, and the delay before the next grows. */
 const stableAfterMs = 1000;
+/** The least pause before an orderer dials a peer with a lower ID. */
+const reverseDialMs = 500;
 /** Every rejected handshake is counted, but at most one in this interval is logged. */
 const logIntervalHeartbeats = 20;
 
@@ -96,6 +101,7 @@ export class Connections {
     const [route = 'direct'] = this.#dialer.routesTo(peer.id, 0);
     const connectionId = this.#dialer.connect(peer.id, route);
     if (connectionId !== 0) this.#pending.sendDialRequest(connectionId, peer.id);
+    this.#scheduleDial(peer, 0);
   }
 
   close(): void {
@@ -217,6 +223,14 @@ export class Connections {
   #scheduleDial(peer: Peer, delayMs: number): void {
     clearTimeout(peer.retryTimer);
     if (this.#shouldDial(peer)) peer.retryTimer = setTimeout(() => this.#dial(peer), delayMs);
+    else if (peer.connectedAt === 0)
+      peer.retryTimer = setTimeout(() => this.#dialInReverse(peer), reverseDialMs + delayMs);
+  }
+
+  /** Two handshakes that cross can end each other, so this one waits while the peer's is under way. */
+  #dialInReverse(peer: Peer): void {
+    if (this.#pending.hasHandshakeWith(peer.id)) this.#scheduleDial(peer, 0);
+    else this.#dial(peer);
   }
 
   #addConnection(
@@ -229,10 +243,12 @@ export class Connections {
     this.disconnect(peer.id, 'replaced by a new connection');
     clearTimeout(peer.retryTimer);
     const isTunnel = peer.pendingDial === connectionId && peer.routes[0] === 'tunnel';
+    peer.connectionId = connectionId;
+    // If the peer has dialled, the own attempt would replace this connection.
+    if (peer.pendingDial !== connectionId) this.#pending.reject(peer.pendingDial);
     peer.pendingDial = 0;
     peer.failedDials = 0;
     peer.info = { ...version, problem: undefined };
-    peer.connectionId = connectionId;
     peer.connectedAt = performance.now();
     peer.halvings = halvings;
     this.#peersByConnection.set(connectionId, peer);

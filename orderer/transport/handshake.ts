@@ -115,8 +115,7 @@ export class Handshake {
   static accept(identity: Identity, received: Uint8Array): Handshake | undefined {
     const from = senderOf(identity, received);
     const hello = Buffer.from(received);
-    if (from === undefined || from > identity.self || hello[0] !== messageTypes.hello)
-      return undefined;
+    if (from === undefined || hello[0] !== messageTypes.hello) return undefined;
     if (hello.readUInt32LE(headerBytes) !== identity.registerCount) return undefined;
     const handshake = new Handshake(identity, from, hello);
     return handshake.#deriveKeys(hello.subarray(-32)) ? handshake : undefined;

@@ -137,6 +137,10 @@ export class PendingConnections {
     this.#device.send(connectionId, encodeDialRequest(this.#identity, peer));
   }
 
+  hasHandshakeWith(peer: PeerId): boolean {
+    return [...this.#connections.values()].some(({ handshake }) => handshake?.peer === peer);
+  }
+
   onAccepted(connectionId: ConnectionId): void {
     const incoming = [...this.#connections].filter(([, { isIncoming }]) => isIncoming);
     if (incoming.length >= incomingMax) this.reject(incoming[0]![0]);

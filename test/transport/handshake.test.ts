@@ -109,22 +109,18 @@ t.test('handshake: a wrong signature is rejected on either side', async (t) => {
   t.equal(createProof(caller, honest.handshake, impostorReply.answer), undefined);
 });
 
-t.test(
-  'handshake: a hello with a wrong cluster, peer, register count or direction is rejected',
-  async (t) => {
-    const hello = (identity: Identity, to = 1): Uint8Array =>
-      Handshake.initiate(identity, to).hello;
-    t.ok(answerHello(called, hello(caller)));
-    t.notOk(answerHello(called, hello({ ...caller, cluster: Buffer.alloc(32, 'other') })));
-    t.notOk(answerHello(called, hello(caller, 2)));
-    t.notOk(answerHello(called, hello({ ...caller, registerCount: 128 })));
-    t.notOk(answerHello(called, hello(third)), 'the orderer with the lower ID initiates');
-    t.notOk(answerHello(called, hello({ ...caller, self: 1 })));
-    t.notOk(answerHello(called, hello({ ...caller, self: 7 })), 'an unknown ID');
-    t.equal(senderOf(called, encodeDialRequest(third, 1)), 2);
-    t.equal(senderOf(called, encodeDialRequest(third, 0)), undefined);
-  },
-);
+t.test('handshake: a hello with a wrong cluster, peer or register count is rejected', async (t) => {
+  const hello = (identity: Identity, to = 1): Uint8Array => Handshake.initiate(identity, to).hello;
+  t.ok(answerHello(called, hello(caller)));
+  t.notOk(answerHello(called, hello({ ...caller, cluster: Buffer.alloc(32, 'other') })));
+  t.notOk(answerHello(called, hello(caller, 2)));
+  t.notOk(answerHello(called, hello({ ...caller, registerCount: 128 })));
+  t.ok(answerHello(called, hello(third)), 'either orderer may initiate');
+  t.notOk(answerHello(called, hello({ ...caller, self: 1 })));
+  t.notOk(answerHello(called, hello({ ...caller, self: 7 })), 'an unknown ID');
+  t.equal(senderOf(called, encodeDialRequest(third, 1)), 2);
+  t.equal(senderOf(called, encodeDialRequest(third, 0)), undefined);
+});
 
 t.test('handshake: a public key of small order is rejected', async (t) => {
   const { hello } = Handshake.initiate(caller, 1);

@@ -45,3 +45,20 @@ t.test('tcp transport: keys are renewed, and no data is lost, repeated or reorde
   sequence.verify(t);
   t.notOk(sequence.sender.counters()['offences.1'], 'it is no violation of the protocol');
 });
+
+for (const moved of [0, 1])
+  t.test(
+    `tcp transport: orderer ${moved} connects from an address that its peer does not know`,
+    async (t) => {
+      const { options, close } = createTransportGroup('tcp', 2, 64);
+      t.teardown(close);
+      const outdated = { ...options[0]!.peers[moved]!, address: loopbackAddress() };
+      const [first, second] = options.map((each) =>
+        each.self === moved ? each : { ...each, peers: each.peers.with(moved, outdated) },
+      );
+      const sequence = await TransportSequence.start(t, [first!, second!], 200);
+      await sequence.sendUntil(() => sequence.sender.isConnected(1));
+      await sequence.waitUntilReceived();
+      t.equal(sequence.received.length, 1, 'one connection carries the data');
+    },
+  );
