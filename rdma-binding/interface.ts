@@ -133,6 +133,10 @@ export interface Device {
    * closes its own. Returns 0 if the device cannot take it; only `tcp` can.
    */
   connectOver(descriptor: number): ConnectionId;
+  /** In `onDisconnected`, the cause, if the provider knows one. For 0, why `connect` has just returned 0. */
+  whyEnded(connection: ConnectionId): string;
+  /** Why the last incoming connection could not be accepted. Empty if none has failed since the previous call. */
+  takeAcceptFailure(): string;
   /**
    * Takes over a connection that another listener in this process accepted, with the bytes that it
    * has read from it. The descriptor is duplicated; the caller closes its own. Throws an Error if the

@@ -1,5 +1,5 @@
 /**
- * RDMA NICs: the limits of one and a test of it, for `verbatim rdma check`, and the counters of all
+ * RDMA NICs: the limits of one and a test of it, for `verbatim server rdma check`, and the counters of all
  * ports, for alarms.
  */
 

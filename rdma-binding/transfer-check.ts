@@ -34,7 +34,7 @@ const messageSizes = Array.from({ length: 6 }, () => [...smallSizes, messageByte
 class End implements DeviceCallbacks {
   readonly device: Device & OneSided;
   connection: ConnectionId = 0;
-  disconnectReason: DisconnectReason | undefined;
+  disconnectReason: string | undefined;
   /** Messages and results of reads that have arrived. */
   readonly arrivals: Buffer[] = [];
   turn = (): void => {};
@@ -53,8 +53,8 @@ class End implements DeviceCallbacks {
   onReadComplete(_: ConnectionId, bytes: Uint8Array): void {
     this.arrivals.push(Buffer.from(bytes));
   }
-  onDisconnected(_: ConnectionId, reason: DisconnectReason): void {
-    this.disconnectReason = reason;
+  onDisconnected(connection: ConnectionId, reason: DisconnectReason): void {
+    this.disconnectReason = this.device.whyEnded(connection) || reason;
   }
   onRegister(): void {}
   onRecord(): void {}
@@ -78,7 +78,8 @@ class TransferCheck {
     acceptor.device.listen(address);
     this.step = 'connecting';
     initiator.connection = initiator.device.connect(address);
-    if (initiator.connection === 0) throw new Error('the connection could not be started');
+    if (initiator.connection === 0)
+      throw new Error(`the connection could not be started: ${initiator.device.whyEnded(0)}`);
     await this.#until(() => acceptor.connection !== 0);
     const [key1, key2] = [randomBytes(32), randomBytes(32)];
     acceptor.device.protect(acceptor.connection, key1, key2);

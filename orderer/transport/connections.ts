@@ -136,12 +136,14 @@ export class Connections {
 
   onDisconnected(connectionId: ConnectionId, reason: DisconnectReason): void {
     const peer = this.#peersByConnection.get(connectionId);
+    const cause = this.#device.whyEnded(connectionId) || undefined;
     if (peer === undefined) {
-      this.#pending.reject(connectionId);
+      this.#pending.reject(connectionId, cause);
       return;
     }
     this.#events.count(reason);
-    this.#endConnection(peer, reason, !normalReasons.includes(reason));
+    const why = cause === undefined ? reason : `${reason}: ${cause}`;
+    this.#endConnection(peer, why, !normalReasons.includes(reason));
   }
 
   /** Must be called every 500 ms. */
@@ -152,6 +154,8 @@ export class Connections {
       if (obstacle !== undefined) this.disconnect(peer.id, obstacle);
       if (peer.isDeferred) this.#contact(peer);
     }
+    const failure = this.#device.takeAcceptFailure();
+    if (failure !== '') this.#reportRejection(undefined, failure, failure);
     this.#renewKeys();
     this.#shrinkRings();
     this.#pending.heartbeat();
@@ -214,7 +218,11 @@ export class Connections {
     else if (typeof routes[1] === 'object') this.#dial(peer, routes.slice(1));
     else if (peer.connectionId === 0) {
       const problem = this.#dialer.explainFailure(peer.id, peer.failedDials);
+      const isNew = problem !== peer.info.problem;
       peer.info = { ...peer.info, problem };
+      // With the other providers, a dial fails at once whenever the peer is not running.
+      if (isNew && this.#settings.provider === 'verbs')
+        this.#settings.log('connection failed', peer.id, { why: problem });
       this.#settings.trace?.('connection failed', peer.id, { reason: problem });
       this.#scheduleDial(peer, retryMs(peer.failedDials++));
     }

@@ -18,17 +18,19 @@ export type DialerOptions = Pick<
   readonly resolve?: (host: string) => Promise<unknown>;
 };
 
+type DialingDevice = Pick<Device, 'connect' | 'connectOver' | 'whyEnded'>;
+
 /** The device's first attempts fail while it looks a name up. */
 const failuresUntilNameCheck = 4;
 
 export class Dialer {
-  readonly #device: Pick<Device, 'connect' | 'connectOver'>;
+  readonly #device: DialingDevice;
   readonly #options: DialerOptions;
   readonly #nameProblems = new Map<PeerId, string>();
   /** Peers whose names are being looked up. */
   readonly #lookups = new Set<PeerId>();
 
-  constructor(device: Pick<Device, 'connect' | 'connectOver'>, options: DialerOptions) {
+  constructor(device: DialingDevice, options: DialerOptions) {
     this.#device = device;
     this.#options = options;
   }
@@ -70,7 +72,8 @@ export class Dialer {
   explainFailure(peer: PeerId, failures: number): string {
     if (this.#options.peers[peer]!.address === '') return 'its address is unknown';
     if (failures >= failuresUntilNameCheck) void this.#checkName(peer);
-    return this.#nameProblems.get(peer) ?? 'nothing listens at its address';
+    const cause = this.#options.provider === 'verbs' ? this.#device.whyEnded(0) : '';
+    return this.#nameProblems.get(peer) ?? (cause || 'nothing listens at its address');
   }
 
   /** Adds the error of the last tunnel to the reason for which a handshake has failed. */

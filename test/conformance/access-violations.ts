@@ -78,7 +78,9 @@ export function accessViolationSuite<O extends ViolatingPeer>(
           t.equal(device.readMark(violator.peer, violator.writable, 0), 0, description);
         };
         await violate(violator, owner, description);
-        t.equal(await owner.recorder.waitForDisconnect(violator.peer), 'packetRule', description);
+        // A NIC ends the connection in the same way for a fault of its own.
+        const reason = provider === 'verbs' ? /^(packetRule|hangUp)$/ : /^packetRule$/;
+        t.match(await owner.recorder.waitForDisconnect(violator.peer), reason, description);
         t.equal(disconnects, 1);
         for (const [i, { peer, ours }] of victims.entries())
           t.ok(before[i]!.equals(inspect(peer, ours)), description);

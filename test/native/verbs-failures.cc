@@ -103,6 +103,8 @@ Library fakeLibrary() {
     *event = &established;
     return std::exchange(nic.isEstablishing, false) ? 0 : failWith(nic.connectionEventError);
   };
+  verbs.ibv_wc_status_str = [](auto...) { return "its status"; };
+  verbs.rdma_event_str = [](auto...) { return "its event"; };
   verbs.rdma_ack_cm_event = [](auto...) { return 0; };
   return verbs;
 }
@@ -170,8 +172,12 @@ void checkClosing() {
         nic.released == std::vector<std::string>{"queue pair", "memory", "memory", "domain"});
   for (const ibv_wc_status status : {IBV_WC_REM_ACCESS_ERR, IBV_WC_REM_OP_ERR, IBV_WC_RETRY_EXC_ERR})
     check("a request that fails is no violation", verdictAfter(status) == Arrival::disconnected);
-  check("a queue pair that ends by itself is one",
-        verdictAfter(IBV_WC_WR_FLUSH_ERR) == Arrival::violation);
+  check("a queue pair that ends by itself is none either",
+        verdictAfter(IBV_WC_WR_FLUSH_ERR) == Arrival::disconnected);
+  const std::unique_ptr<Endpoint> endpoint = connect();
+  nic.completions = {{.wr_id = 0, .status = IBV_WC_LOC_LEN_ERR, .vendor_err = 77}};
+  check("a frame that is too long is one", receive(*endpoint) == Arrival::violation);
+  check("the cause is told", endpoint->whyEnded().ends_with("its status, vendor's error 77"));
 }
 
 void checkLackOfMemory() {

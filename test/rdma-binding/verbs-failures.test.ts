@@ -28,6 +28,6 @@ t.test(
     execFileSync(process.env['CXX'] ?? 'c++', flags, { input });
     const rules = execFileSync(program, { encoding: 'utf8' }).trim().split('\n');
     for (const rule of rules) t.match(rule, /^held/, rule);
-    t.equal(rules.length, 16);
+    t.equal(rules.length, 18);
   },
 );

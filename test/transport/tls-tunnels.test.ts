@@ -132,7 +132,7 @@ t.test('tunnels: the ClientHello of a client is told apart, however it arrives',
 t.test('dialer: reports once that the name of a peer does not resolve', async (t) => {
   const reports: unknown[] = [];
   const dialer = new Dialer(
-    { connect: () => 0, connectOver: () => 0 },
+    { connect: () => 0, connectOver: () => 0, whyEnded: () => '' },
     {
       provider: 'tcp',
       peers: [0, 1].map(() => ({ address: 'orderer2.invalid:7050' }) as RdmaPeer),

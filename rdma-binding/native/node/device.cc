@@ -16,6 +16,8 @@ class Device final {
                               {Class::method<&Device::listen>("listen"),
                                Class::method<&Device::connect>("connect"),
                                Class::method<&Device::connectOver>("connectOver"),
+                               Class::method<&Device::whyEnded>("whyEnded"),
+                               Class::method<&Device::takeAcceptFailure>("takeAcceptFailure"),
                                Class::method<&Device::adopt>("adopt"),
                                Class::method<&Device::send>("send"),
                                Class::method<&Device::protect>("protect"),
@@ -79,6 +81,12 @@ class Device final {
 
   int32_t connect(const std::string& address) { return reactor_->connect(address); }
   int32_t connectOver(int descriptor) { return reactor_->connectOver(descriptor); }
+  std::string takeAcceptFailure() { return reactor_->takeAcceptFailure(); }
+
+  std::string whyEnded(int32_t id) {
+    const Connection* connection = reactor_->find(id);
+    return connection == nullptr ? reactor_->connectFailure() : connection->endpoint->whyEnded();
+  }
 
   void adopt(Call& call, int descriptor, Bytes received) {
     const Result<bool> adopted = reactor_->adopt(descriptor, received);

@@ -58,6 +58,8 @@ void Reactor::onReadable() noexcept {
   if (!burst_.hasRoom(0)) return;
   Result<std::unique_ptr<Endpoint>> endpoint = listener_->accept();
   if (!endpoint) {
+    acceptFailure_ = endpoint.failure().message;
+    if (endpoint.failure().code == Code::peerGone) return;
     // No descriptors are left, for example. The waiting connection would wake the loop again and
     // again, so the listener is not watched until the next heartbeat.
     loop_->close(std::exchange(listenerHandle_, nullptr));
@@ -71,6 +73,7 @@ void Reactor::onReadable() noexcept {
 int32_t Reactor::connect(const std::string& address) noexcept {
   if (loop_ == nullptr) return 0;
   Result<std::unique_ptr<Endpoint>> endpoint = provider_->connect(address);
+  connectFailure_ = endpoint ? std::string() : endpoint.failure().message;
   return endpoint ? add(std::move(*endpoint)) : 0;
 }
 

@@ -35,6 +35,8 @@ class Reactor final : EventLoopHandler, ReadableHandler {
    * `received`: the bytes that were read from it.
    */
   Result<bool> adopt(int descriptor, std::span<const std::byte> received) noexcept;
+  const std::string& connectFailure() const noexcept { return connectFailure_; }
+  std::string takeAcceptFailure() noexcept { return std::exchange(acceptFailure_, {}); }
   Connection* find(int32_t id) noexcept;
   void remove(int32_t id) noexcept;
   /** Takes another turn before the loop sleeps, even if this device was ready for that. */
@@ -70,6 +72,7 @@ class Reactor final : EventLoopHandler, ReadableHandler {
   std::unique_ptr<Provider> provider_;
   std::unique_ptr<Listener> listener_;
   uv_handle_t* listenerHandle_ = nullptr;
+  std::string connectFailure_, acceptFailure_;
   Burst burst_;
   std::map<int32_t, std::unique_ptr<Connection>> connections_;
   int32_t lastId_ = 0;

@@ -86,6 +86,8 @@ class Endpoint {
    * it.
    */
   virtual Arrival receive(std::span<std::byte> into) noexcept = 0;
+  /** Why `receive` has reported the end, if this provider knows more than that it has ended. */
+  virtual std::string whyEnded() const noexcept { return {}; }
   /** The message arrives after all earlier writes and marks. */
   virtual Code send(std::span<const std::byte> message) noexcept = 0;
 
@@ -164,8 +166,8 @@ class Listener {
   virtual ~Listener() = default;
   virtual int descriptor() const noexcept = 0;
   /**
-   * Returns the next incoming connection, or null if there is none. After the failure `nicRemoved`
-   * no more will come.
+   * Returns the next incoming connection, or null if there is none. The failure `peerGone` concerns
+   * only one connection. After the failure `nicRemoved` no more will come.
    */
   virtual Result<std::unique_ptr<Endpoint>> accept() noexcept = 0;
   /** False if peers can no longer reach this listener. */

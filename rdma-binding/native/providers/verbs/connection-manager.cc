@@ -90,10 +90,10 @@ bool ConnectionManager::next(Event& event) noexcept {
   if (verbs_.rdma_get_cm_event(channel_, &pending) != 0) {
     if (errno == EAGAIN || errno == EINTR) return false;
     // The descriptor may stay readable, so the owner must give up this channel.
-    event = {RDMA_CM_EVENT_DEVICE_REMOVAL, id_};
+    event = {RDMA_CM_EVENT_DEVICE_REMOVAL, id_, -errno};
     return true;
   }
-  event = {pending->event, pending->id};
+  event = {pending->event, pending->id, pending->status};
   checkRelease("an event", verbs_.rdma_ack_cm_event(pending));
   return true;
 }

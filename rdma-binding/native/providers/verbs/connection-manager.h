@@ -32,6 +32,7 @@ class ConnectionManager {
   struct Event {
     rdma_cm_event_type type;
     rdma_cm_id* id;
+    int status;
   };
   /** Returns false if there is no event. A channel that fails reports the removal of its NIC. */
   bool next(Event& event) noexcept;

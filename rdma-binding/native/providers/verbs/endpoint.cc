@@ -13,6 +13,8 @@ namespace {
 /** Messages and region offers that may wait to be sent. Once there is a link, none are sent. */
 constexpr size_t outboxMax = 16;
 constexpr int resolveMsMax = 2000;
+constexpr char lackOfMemory[] =
+    "the NIC registers no more memory (the limit on locked memory may be too low)";
 
 /** The local address on the route to the peer, with port 0. */
 Address localAddressFor(const Address& remote) noexcept {
@@ -105,12 +107,17 @@ Arrival::Kind VerbsEndpoint::handleConnectionEvent() noexcept {
   if (!manager_.next(event)) return Arrival::nothing;
   rdma_cm_id* id = manager_.id();
   rdma_conn_param proposed = connectionParameters();
+  const auto fail = [&](std::string why) {
+    queuePair_->fail(std::move(why));
+    return Arrival::disconnected;
+  };
   switch (event.type) {
     case RDMA_CM_EVENT_ADDR_RESOLVED:
-      return verbs_.rdma_resolve_route(id, resolveMsMax) == 0 ? Arrival::nothing
-                                                              : Arrival::disconnected;
+      if (verbs_.rdma_resolve_route(id, resolveMsMax) == 0) return Arrival::nothing;
+      return fail(systemFailure("resolve the RDMA route").message);
     case RDMA_CM_EVENT_ROUTE_RESOLVED:
-      return verbs_.rdma_connect(id, &proposed) == 0 ? Arrival::nothing : Arrival::disconnected;
+      if (verbs_.rdma_connect(id, &proposed) == 0) return Arrival::nothing;
+      return fail(systemFailure("connect the queue pair").message);
     case RDMA_CM_EVENT_ESTABLISHED:
       isConnected_ = true;
       sendPending();
@@ -118,7 +125,8 @@ Arrival::Kind VerbsEndpoint::handleConnectionEvent() noexcept {
     case RDMA_CM_EVENT_TIMEWAIT_EXIT:
       return Arrival::nothing;
     default:  // includes ADDR_CHANGE: a bond has moved the local address to another port
-      return Arrival::disconnected;
+      return fail(std::string("the connection manager reports ") +
+                  verbs_.rdma_event_str(event.type) + ", status " + std::to_string(event.status));
   }
 }
 
@@ -195,7 +203,7 @@ Code VerbsEndpoint::write(uint64_t key, uint64_t offset,
                           std::span<const std::byte> bytes) noexcept {
   const Code code = remoteRegions_.write(queuePair_->domain(), key, offset, bytes);
   // Without memory for the mirror the bytes are lost. The peer would take a mark for them as a lie.
-  if (code == Code::system) queuePair_->fail();
+  if (code == Code::system) queuePair_->fail(lackOfMemory);
   return code;
 }
 
@@ -203,7 +211,7 @@ Code VerbsEndpoint::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {
   const Code code = remoteRegions_.read(*queuePair_, key, offset, bytes);
   if (code != Code::system) return code;
   // A lack of memory here is no fault of the peer, so the read ends as one does with its connection.
-  queuePair_->fail();
+  queuePair_->fail(lackOfMemory);
   return Code::ok;
 }
 

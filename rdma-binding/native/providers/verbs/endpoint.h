@@ -25,6 +25,7 @@ class VerbsEndpoint final : public Endpoint {
 
   int descriptor() const noexcept override { return events_.get(); }
   Arrival receive(std::span<std::byte> into) noexcept override;
+  std::string whyEnded() const noexcept override { return queuePair_->whyEnded(); }
   Code send(std::span<const std::byte> message) noexcept override;
   Result<Region> grant(uint64_t bytes, Rights rights) noexcept override;
   void fence() noexcept override { localRegions_.fence(); }

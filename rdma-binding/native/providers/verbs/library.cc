@@ -3,6 +3,8 @@
 #ifdef VERBATIM_HAS_VERBS
 #include <dlfcn.h>
 
+#include <cstdlib>
+
 namespace rdma::verbs {
 
 namespace {
@@ -17,6 +19,9 @@ Failure missing(const char* what, const char* package) noexcept {
 }  // namespace
 
 Result<Library> Library::load() noexcept {
+  // After a driver is reloaded, the kernel has released all objects, and destroying one fails with
+  // EIO. Without this variable, the library then keeps its own memory of that object.
+  ::setenv("RDMAV_ALLOW_DISASSOC_DESTROY", "1", 0);
   void* verbs = loadFile("libibverbs.so.1");
   if (verbs == nullptr) return missing("libibverbs.so.1", "libibverbs1 and ibverbs-providers");
   void* manager = loadFile("librdmacm.so.1");

@@ -21,13 +21,14 @@
   each(ibv_open_device) each(ibv_close_device) each(ibv_query_device)                     \
   each(ibv_alloc_pd) each(ibv_dealloc_pd) each(ibv_reg_mr_iova) each(ibv_dereg_mr)        \
   each(ibv_create_comp_channel) each(ibv_destroy_comp_channel) each(ibv_create_cq)        \
-  each(ibv_destroy_cq) each(ibv_get_cq_event) each(ibv_ack_cq_events) each(ibv_fork_init)
+  each(ibv_destroy_cq) each(ibv_get_cq_event) each(ibv_ack_cq_events) each(ibv_fork_init) \
+  each(ibv_wc_status_str)
 #define VERBATIM_RDMACM(each)                                                             \
   each(rdma_create_event_channel) each(rdma_destroy_event_channel) each(rdma_create_id)   \
   each(rdma_destroy_id) each(rdma_migrate_id) each(rdma_bind_addr) each(rdma_listen)      \
   each(rdma_resolve_addr) each(rdma_resolve_route) each(rdma_connect) each(rdma_accept)   \
   each(rdma_create_qp) each(rdma_destroy_qp) each(rdma_get_cm_event)                      \
-  each(rdma_ack_cm_event) each(rdma_set_option)
+  each(rdma_ack_cm_event) each(rdma_set_option) each(rdma_event_str)
 // clang-format on
 
 namespace rdma::verbs {

@@ -1,4 +1,4 @@
-// Measures an RDMA NIC for `verbatim rdma check`: its limits, and the time that it takes to
+// Measures an RDMA NIC for `verbatim server rdma check`: its limits, and the time that it takes to
 // register memory.
 #pragma once
 

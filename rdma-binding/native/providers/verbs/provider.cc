@@ -26,8 +26,9 @@ class VerbsListener final : public Listener {
     }
     if (event.type != RDMA_CM_EVENT_CONNECT_REQUEST) return std::unique_ptr<Endpoint>();
     Result<std::unique_ptr<Endpoint>> endpoint = VerbsEndpoint::accept(verbs_, settings_, event.id);
-    // Ignore the failure: the peer may have given up already, and the next one may succeed.
-    return endpoint ? std::move(endpoint) : std::unique_ptr<Endpoint>();
+    // The peer may have given up already, and the next one may succeed.
+    if (!endpoint) return Failure{Code::peerGone, endpoint.failure().message};
+    return endpoint;
   }
 
  private:

@@ -57,8 +57,7 @@ Result<bool> QueuePair::prepare(rdma_cm_id* id) noexcept {
   id_ = id;
   for (uint64_t count = 0; count < slots; ++count) postReceive(count);
   requestNotification();
-  if (endState_ != Next::nothing)
-    return Failure{Code::system, "the NIC takes no receive buffers, or reports no completions"};
+  if (endState_ != Next::nothing) return Failure{Code::system, whyEnded_};
   return true;
 }
 
@@ -82,7 +81,7 @@ void QueuePair::acknowledgeEvents() noexcept {
   ibv_cq* completions;
   void* context;
   if (verbs_.ibv_get_cq_event(channel_, &completions, &context) != 0) {
-    if (errno != EAGAIN && errno != EINTR) fail();
+    if (errno != EAGAIN && errno != EINTR) fail(systemFailure("read a completion event").message);
     return;
   }
   verbs_.ibv_ack_cq_events(completions, 1);
@@ -95,7 +94,7 @@ void QueuePair::requestNotification() noexcept {
     // Azure's MANA refuses that. Silent frames and completed requests then cause events, too.
     canAwaitUrgentFrames_ = false;
   }
-  if (ibv_req_notify_cq(completions_, 0) != 0) fail();
+  if (ibv_req_notify_cq(completions_, 0) != 0) fail("the NIC refuses to report completions");
 }
 
 void QueuePair::setPolled(bool isPolled) noexcept {
@@ -110,15 +109,15 @@ QueuePair::Next QueuePair::pollCompletions() noexcept {
     const int count = ibv_poll_cq(completions_, 1, &completion);
     if (count == 0) break;
     if (count < 0) {
-      endState_ = Next::disconnected;
+      fail("the completion queue cannot be polled");
     } else if (completion.status != IBV_WC_SUCCESS) {
-      endState_ = causeOfFailure(completion);
+      endFor(completion);
     } else if (completion.wr_id != receiveId) {
       completed_ = completion.wr_id;
     } else {
       const uint64_t peerConsumed = slot(consumed_).consumed;
       if (!isFrame(completion) || peerConsumed < peerConsumed_ || peerConsumed > sent_) {
-        endState_ = Next::violation;
+        end(Next::violation, "the peer has sent an invalid frame");
         break;
       }
       returnedSlots_ = peerConsumed - std::exchange(peerConsumed_, peerConsumed);
@@ -130,20 +129,27 @@ QueuePair::Next QueuePair::pollCompletions() noexcept {
 }
 
 /**
- * If a request of this side has failed, the peer has gone or denies access. If there are only failed
- * receives and flushed requests, the NIC has ended the connection because the peer broke a rule.
+ * A NIC ends a queue pair if the peer accesses memory without a grant, but also for faults of its
+ * own. Both only flush the requests here, so the peer is not blamed: it could hang up just as well.
+ * Only a frame that is longer than its slot is certainly the peer's fault.
  */
-QueuePair::Next QueuePair::causeOfFailure(ibv_wc completion) noexcept {
+void QueuePair::endFor(ibv_wc completion) noexcept {
   // Completions of the two queues have no common order: a NIC may flush the receives before it
   // reports the request that failed.
-  int count = 1;
-  for (; count > 0; count = ibv_poll_cq(completions_, 1, &completion)) {
-    const bool hasFailed =
-        completion.status != IBV_WC_SUCCESS && completion.status != IBV_WC_WR_FLUSH_ERR;
-    if (hasFailed && (completion.wr_id != receiveId || completion.status == IBV_WC_RETRY_EXC_ERR))
-      return Next::disconnected;
+  for (int count = 1; count > 0; count = ibv_poll_cq(completions_, 1, &completion)) {
+    if (completion.status == IBV_WC_SUCCESS || completion.status == IBV_WC_WR_FLUSH_ERR) continue;
+    const bool isTooLong = completion.wr_id == receiveId && completion.status == IBV_WC_LOC_LEN_ERR;
+    return end(isTooLong ? Next::violation : Next::disconnected,
+               std::string("a request has failed: ") + verbs_.ibv_wc_status_str(completion.status) +
+                   ", vendor's error " + std::to_string(completion.vendor_err));
   }
-  return count < 0 ? Next::disconnected : Next::violation;
+  fail("the NIC has ended the queue pair, for a fault of its own or an access without a grant");
+}
+
+void QueuePair::end(Next state, std::string why) noexcept {
+  if (endState_ != Next::nothing) return;
+  endState_ = state;
+  whyEnded_ = std::move(why);
 }
 
 void QueuePair::release() noexcept {
@@ -159,7 +165,7 @@ void QueuePair::postReceive(uint64_t count) noexcept {
   ibv_sge piece = pieceOf(slot(count), sizeof(Frame));
   ibv_recv_wr request{receiveId, nullptr, &piece, 1};
   ibv_recv_wr* rejected;
-  if (ibv_post_recv(id_->qp, &request, &rejected) != 0) fail();
+  if (ibv_post_recv(id_->qp, &request, &rejected) != 0) fail("the NIC takes no receive buffer");
 }
 
 // ── sending ──
@@ -216,7 +222,7 @@ void QueuePair::post(ibv_send_wr request, ibv_sge piece, unsigned flags) noexcep
   // A completion covers all earlier requests, so not each needs one.
   request.send_flags = flags | (posted_ % (requests / 2) == 0 ? IBV_SEND_SIGNALED : 0);
   ibv_send_wr* rejected;
-  if (ibv_post_send(id_->qp, &request, &rejected) != 0) fail();
+  if (ibv_post_send(id_->qp, &request, &rejected) != 0) fail("the NIC takes no request");
 }
 
 }  // namespace rdma::verbs

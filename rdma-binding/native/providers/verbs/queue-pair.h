@@ -26,9 +26,8 @@ class QueuePair {
    */
   void close() noexcept;
   /** Ends the connection for a failure of this side. Nothing more is sent, and `next` reports it. */
-  void fail() noexcept {
-    if (endState_ == Next::nothing) endState_ = Next::disconnected;
-  }
+  void fail(std::string why) noexcept { end(Next::disconnected, std::move(why)); }
+  const std::string& whyEnded() const noexcept { return whyEnded_; }
 
   /**
    * The peer can access only memory that is registered for it in this domain. The access flags of
@@ -96,7 +95,9 @@ class QueuePair {
    */
   void requestNotification() noexcept;
   Next pollCompletions() noexcept;
-  Next causeOfFailure(ibv_wc completion) noexcept;
+  void endFor(ibv_wc completion) noexcept;
+  /** Only the first cause counts. */
+  void end(Next state, std::string why) noexcept;
   void postReceive(uint64_t count) noexcept;
   void post(ibv_send_wr request, ibv_sge piece, unsigned flags) noexcept;
   uint64_t sendCredit() const noexcept { return slots - (sent_ - peerConsumed_); }
@@ -130,6 +131,7 @@ class QueuePair {
   bool isPolled_ = false;
   bool canAwaitUrgentFrames_ = true;  // false: the NIC has only events for all completions
   Next endState_ = Next::nothing;
+  std::string whyEnded_;
 };
 
 }  // namespace rdma::verbs
