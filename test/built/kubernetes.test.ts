@@ -17,7 +17,7 @@ import { WorkerNode } from './worker-node.ts';
 
 /** No orderer runs in the pods, so these functions leave out the commands that need one. */
 const withoutOrderers = `
-kubectl() { case $1 in exec | port-forward) ;; logs) grep "" "$2.$4.output" ;; *) command kubectl "$@" ;; esac; }
+kubectl() { case $1 in exec | port-forward) ;; logs) cat "$2.$4.output" 2>/dev/null || true ;; *) command kubectl "$@" ;; esac; }
 verbatim() {
   case "$*" in
     status | 'network settings '* | 'network replace '*) ;;
