@@ -7,13 +7,18 @@ import { existsSync } from 'node:fs';
 const importCompilers = () => import('./complete-package.mjs');
 
 /** False in a checkout, which `npm start` and `npm run build` compile. */
-const isInstalled = import.meta.dirname.split('/').includes('node_modules');
+const isInstalled = import.meta.url.split('/').includes('node_modules');
 
 /**
  * Runs a compiled program. An installed package is completed first: with addons if the program uses
  * them (`usesAddons`), which fails without a compiler only if it cannot do without (`needsAddons`).
  */
 export async function runProgram(file, { usesAddons, needsAddons }) {
+  // All programs need this property, so an older Node would end with a TypeError.
+  if (import.meta.dirname === undefined) {
+    console.error(`Verbatim needs Node.js 20.19 or later, and this is ${process.versions.node}.`);
+    process.exit(3);
+  }
   const program = new URL(`../out/${file}`, import.meta.url);
   try {
     if (isInstalled) {
