@@ -18,3 +18,5 @@ export function escapeForTerminal(data: Uint8Array): string {
         .toString('latin1')
         .replace(unsafeInBytes, (byte) => escapeBytes(Buffer.from(byte, 'latin1')));
 }
+
+export const escapeText = (text: string): string => escapeForTerminal(Buffer.from(text));

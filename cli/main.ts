@@ -2,10 +2,12 @@
  * Runs the command line `verbatim`, and ends the process. The commands are in `commands/`. Each module is
  * loaded only when it is needed, because loading is most of the time that a short command takes.
  */
+import { format } from 'node:util';
 import { Command, CommanderError, type CommandUnknownOpts } from 'commander';
 import { exitCodes, Failure } from '../base/failure.ts';
+import { escapeText } from '../base/terminal-text.ts';
 import { version } from '../base/version.ts';
-import type { CommandGroups } from './commands/command-groups.ts';
+import { type CommandGroups, families, headings } from './commands/command-groups.ts';
 import { flushOutput } from './terminal/flush.ts';
 
 const exitHelp = `
@@ -17,6 +19,10 @@ VERBATIM_TOKEN is the token for the orderers (default: client/token in the folde
 the file of their CA (default: ca.pem there), VERBATIM_CERTIFICATE and VERBATIM_CERTIFICATE_KEY a client certificate.
 In a consortium, VERBATIM_PASS names a file of \`verbatim get pass\`, which takes the place of URLs, token and CA.`;
 
+// Any message may quote an orderer, a file or another machine, whose control sequences a terminal would execute.
+const printError = console.error;
+console.error = (...parts: unknown[]) => printError(escapeText(format(...parts)));
+
 async function run(args: readonly string[], commandGroups: CommandGroups): Promise<void> {
   const program = new Command('verbatim')
     .description('A Byzantine fault-tolerant ordering service')
@@ -25,9 +31,7 @@ async function run(args: readonly string[], commandGroups: CommandGroups): Promi
     // --duration`.
     .enablePositionalOptions()
     .addHelpText('after', exitHelp);
-  for (const load of selectGroups(args, commandGroups)) {
-    for (const command of (await load()).commands) program.addCommand(command);
-  }
+  await addCommands(program, args, commandGroups);
   throwInsteadOfExit(program);
   program.hook('preAction', async () => {
     (await import('../orderer/runtime/v8-flags.ts')).setFetchFlags();
@@ -36,11 +40,27 @@ async function run(args: readonly string[], commandGroups: CommandGroups): Promi
   await program.parseAsync(args, { from: 'user' });
 }
 
-/** The version needs no command. The help, and the suggestion for a misspelled command, need all. */
-function selectGroups([first = '']: readonly string[], commandGroups: CommandGroups) {
-  if (['--version', '-V'].includes(first)) return [];
-  if (Object.hasOwn(commandGroups, first)) return [commandGroups[first]!];
-  return new Set(Object.values(commandGroups));
+/** The version needs no command. The help, and the suggestion for a misspelled command, need all entries. */
+async function addCommands(program: Command, args: readonly string[], groups: CommandGroups) {
+  const [first = '', second = ''] = args[0] === 'help' ? args.slice(1) : args;
+  const load = async (name: string): Promise<CommandUnknownOpts> => {
+    if (Object.hasOwn(groups, name))
+      return (await groups[name]!()).commands.find((each) => each.name() === name)!;
+    const { about, names } = families[name]!;
+    const family = new Command(name).description(about).enablePositionalOptions();
+    const needed = names.includes(second) ? [second] : names;
+    // Only commands with `--ssh` run `host`.
+    for (const each of name === first ? needed : [])
+      family.addCommand(await load(each), { hidden: each === 'host' });
+    return family;
+  };
+  const exists = (name: string) => Object.hasOwn(groups, name) || Object.hasOwn(families, name);
+  if (['--version', '-V'].includes(first)) return;
+  if (exists(first)) return void program.addCommand(await load(first));
+  for (const [heading, names] of Object.entries(headings))
+    for (const name of names.filter(exists))
+      program.addCommand((await load(name)).helpGroup(heading));
+  program.commandsGroup('Help:').helpCommand(true);
 }
 
 function throwInsteadOfExit(command: CommandUnknownOpts): void {
@@ -56,7 +76,8 @@ async function reportError(error: unknown): Promise<number> {
   const { requestFailure } = await import('./client/connection.ts');
   const failure = fileFailure(requestFailure(error));
   if (failure instanceof Failure) {
-    (failure.kind === 'unfinished' ? console.log : console.error)(failure.message);
+    if (failure.kind === 'unfinished') console.log(escapeText(failure.message));
+    else console.error(failure.message);
     return failure.exitCode;
   }
   console.error(error);

@@ -2,7 +2,8 @@
 /** The command `verbatim`: runs `deploy/cli.ts`, compiled to `out/`. */
 import { runProgram } from './first-use.mjs';
 
-const [command = '', subcommand = '', action = 'up'] = process.argv.slice(2);
+const words = process.argv.slice(['consortium', 'server'].includes(process.argv[2]) ? 3 : 2);
+const [command = '', subcommand = '', action = 'up'] = words;
 const startsOrderers =
   ['start', 'bench', 'host', 'join', 'move', 'rekey'].includes(command) ||
   (command === 'network' && ['start', 'up'].includes(subcommand)) ||

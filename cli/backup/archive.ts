@@ -128,7 +128,7 @@ export class ArchiveReader {
       const isLater = start.toString('latin1').startsWith('VBK');
       const what = isLater
         ? 'was written by a later version'
-        : 'is not a file of `verbatim backup`';
+        : 'is not a file of `verbatim server backup`';
       throw new Failure('configuration', `${this.#name} ${what}.`);
     }
     const contents = parseContents((await this.read('contents')).toString());

@@ -1,4 +1,4 @@
-/** `verbatim backup`: copies and verifies the chain of an orderer, running or not, with its keys. */
+/** `verbatim server backup`: copies and verifies the chain of an orderer, running or not, with its keys. */
 import { existsSync } from 'node:fs';
 import { basename, isAbsolute, join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -248,6 +248,6 @@ async function inLedger<T>(folder: string, read: () => Promise<T>): Promise<T> {
 function ledgerFailure(folder: string, why: string, isPruned = false): Failure {
   const remedy = isPruned
     ? 'Run the command again, with a higher limit of open files if this recurs'
-    : 'Back up another orderer, or let `verbatim scrub` repair this one while it runs';
+    : 'Back up another orderer, or let `verbatim server scrub` repair this one while it runs';
   return new Failure('unverified', `No backup was made of ${folder}: ${why}. ${remedy}.`);
 }

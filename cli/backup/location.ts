@@ -1,5 +1,5 @@
 /**
- * Finds the folders that `verbatim backup` and `verbatim restore` work on: in a local network, in the
+ * Finds the folders that `verbatim server backup` and `verbatim server restore` work on: in a local network, in the
  * layout of the systemd unit, in a container, or where the settings of a Fabric orderer say.
  */
 import { existsSync, readdirSync } from 'node:fs';
@@ -121,10 +121,10 @@ export function startAdvice({ kind, home }: OrdererLocation, dataFolder: string)
   if (kind === 'fabric') return `Start \`orderer\`. Its FileLedger.Location must be ${dataFolder}.`;
   if (findNetwork(dirname(home)) !== undefined) return 'Start it with `verbatim network up`.';
   if (existsSync(introductionFile(home)))
-    return 'Start it with `verbatim join`, or `verbatim join --service`.';
+    return 'Start it with `verbatim consortium join`, or `verbatim consortium join --service`.';
   const id = unitOrdererOf(home);
   if (id !== undefined) return `Start it with \`systemctl start ${unitName(id)}\`.`;
   return process.env['VERBATIM_ORDERER_HOME']
     ? 'Start its container.'
-    : `Start it with \`verbatim start --home ${home}\`.`;
+    : `Start it with \`verbatim server start --home ${home}\`.`;
 }

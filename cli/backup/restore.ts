@@ -1,5 +1,5 @@
 /**
- * `verbatim restore`: rebuilds the ledgers of stopped orderers from a backup. They get no journal, so
+ * `verbatim server restore`: rebuilds the ledgers of stopped orderers from a backup. They get no journal, so
  * they do not vote before a new epoch (protocol.md §9). Nothing is changed until the whole backup has
  * been verified, and nothing is deleted. A restore that was interrupted is finished by repeating it.
  */

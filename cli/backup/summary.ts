@@ -96,7 +96,7 @@ export class SummaryCheck {
     const { name, oldest } = this.#channel;
     if (oldest <= 1 || this.#summary !== undefined || !this.#hasSummaries || !this.#lacksIds)
       return [];
-    const text = `Channel "${name}" is pruned, and the orderer had no intact summary of the pruned blocks. If all orderers are restored from this backup, they order nothing. Back up another orderer, or let \`verbatim scrub\` repair this one while it runs.`;
+    const text = `Channel "${name}" is pruned, and the orderer had no intact summary of the pruned blocks. If all orderers are restored from this backup, they order nothing. Back up another orderer, or let \`verbatim server scrub\` repair this one while it runs.`;
     return [{ text, isCertain: true }];
   }
 }

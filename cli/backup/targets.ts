@@ -1,4 +1,4 @@
-/** Decides which orderers `verbatim restore` gives the chain to, and where the other files go. */
+/** Decides which orderers `verbatim server restore` gives the chain to, and where the other files go. */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { attempt } from '../../base/attempt.ts';

@@ -162,7 +162,7 @@ export function requireOwner({ consortium }: ChannelConfig): void {
   if (consortium === undefined) return;
   throw new Failure(
     'rejected',
-    `Nothing was changed: the network is a consortium, and has no administrator. Its members use \`verbatim ${memberForm}\`.`,
+    `Nothing was changed: the network is a consortium, and has no administrator. Its members use \`verbatim consortium ${memberForm}\`.`,
   );
 }
 

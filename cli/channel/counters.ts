@@ -73,7 +73,7 @@ export function withNamedCounters<Member extends CounterHolder>(
   const options = missing.map(({ id }) => `--counter ${id}=<key>:<instance>`);
   throw new Failure(
     'usage',
-    `The fault model hybrid needs a counter for each orderer. Create and start one on the machines of the orderers ${orderers.join(', ')}, as docs/fault-models.md shows. Then add what \`verbatim counter create\` has printed: ${options.join(' ')}`,
+    `The fault model hybrid needs a counter for each orderer. Create and start one on the machines of the orderers ${orderers.join(', ')}, as docs/fault-models.md shows. Then add what \`verbatim server counter create\` has printed: ${options.join(' ')}`,
   );
 }
 
@@ -120,7 +120,7 @@ export async function requireRunningCounter(
 }
 
 export const adviseNaming = (counter: CounterEntry, option: string): string =>
-  `Only if \`verbatim counter show\` on the machine of that orderer prints this key, add ${option}${formatCounter(counter)}`;
+  `Only if \`verbatim server counter show\` on the machine of that orderer prints this key, add ${option}${formatCounter(counter)}`;
 
 /** The counter that an orderer reaches within a few seconds, or why it reaches none. */
 export async function waitForCounter(orderer: CounterSource): Promise<CounterEntry | string> {

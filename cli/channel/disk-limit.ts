@@ -45,7 +45,7 @@ export function fitChannel(config: ChannelConfig, { bytes, channelCount }: Limit
   if (!settings.hardened)
     throw new Failure(
       'failed',
-      `Channel ${channel} lacks the setting hardened, and so keeps whole blocks for its duplicate window, whatever the limit is. ${config.consortium ? `Propose hardened=true for it with \`verbatim propose settings\`` : `Run ${restRemedy(channel)}`} first. Nothing was changed.`,
+      `Channel ${channel} lacks the setting hardened, and so keeps whole blocks for its duplicate window, whatever the limit is. ${config.consortium ? `Propose hardened=true for it with \`verbatim consortium propose settings\`` : `Run ${restRemedy(channel)}`} first. Nothing was changed.`,
     );
   const fitted = fitToShare(sizingOf(config), bytes / channelCount);
   const lowest = lowestShares(sizingOf(config));

@@ -6,7 +6,6 @@ import { armoredBytesMax, hasArmor } from '../../base/armor.ts';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { replaceFile, withEnding } from '../../base/io/durable-write.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
 import {
   configsUpTo,
   descendsFrom,
@@ -36,7 +35,7 @@ export function readAnchorFile(file: string, remedy?: string): VerifiedConfig {
   try {
     return rootOf(nodeCrypto, bytes);
   } catch (error) {
-    const why = escapeForTerminal(Buffer.from((error as Error).message));
+    const why = (error as Error).message;
     if (['ANCHOR', 'PROPOSAL', 'CARD'].some((label) => hasArmor(bytes, label)))
       throw new Failure('configuration', `${file} cannot be used: ${why}.`);
     throw new Failure(

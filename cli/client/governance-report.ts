@@ -67,7 +67,7 @@ function describeRemoval(config: VerifiedConfig): string[] {
   const removal = last < 0 ? undefined : configs[last + 1];
   if (removal === undefined) return [];
   return [
-    `${name}, the member of this server, was removed in block ${removal.block}. So the other orderers do not answer it, although they may be ordering. \`verbatim stop\` ends its orderer.`,
+    `${name}, the member of this server, was removed in block ${removal.block}. So the other orderers do not answer it, although they may be ordering. \`verbatim consortium stop\` ends its orderer.`,
   ];
 }
 

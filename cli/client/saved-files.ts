@@ -1,7 +1,6 @@
 /** Reads the files that people give to `verbatim verify`, and reports why one is rejected. */
 import { attempt } from '../../base/attempt.ts';
 import { findJson } from '../../base/mailed-text.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { type Rejected, Rejection } from '../../ledger/verify/rejection.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
 import { describeRejected, verificationFailure } from './block-source.ts';
@@ -62,7 +61,7 @@ export async function reportingRejection(run: (files: SavedFiles) => Promise<voi
     if (!(error instanceof Rejection)) throw error;
     // The message may quote the file, which anybody may have written.
     const sentences = [error.message, ...(error.reason === 'damaged' ? files.misfits : [])];
-    const why = escapeForTerminal(Buffer.from(sentences.join('. ')));
+    const why = sentences.join('. ');
     throw verificationFailure(describeRejected({ reason: error.reason, why }));
   }
 }

@@ -16,10 +16,10 @@ function commandsOf(config: Config, ids: readonly number[]) {
     };
   if (config?.consortium !== undefined)
     return {
-      start: 'verbatim start',
-      replace: 'verbatim propose replace <member> <card>',
-      restart: 'verbatim propose restart',
-      restartWithout: 'verbatim propose restart <cards...>',
+      start: 'verbatim server start',
+      replace: 'verbatim consortium propose replace <member> <card>',
+      restart: 'verbatim consortium propose restart',
+      restartWithout: 'verbatim consortium propose restart <cards...>',
     };
   return {
     start: 'verbatim network up',
@@ -57,7 +57,7 @@ export function remediesByCheck(config?: Config): Readonly<Record<string, string
     counter: 'Start its trusted counter (docs/backup.md, "When a counter fails").',
     key: 'Make the HSM reachable again. After a change of the PIN, start the orderer again.',
     ledger:
-      'Start the other orderers, so that it can fetch what it lacks, and run `verbatim scrub` (docs/backup.md, "Damaged files").',
+      'Start the other orderers, so that it can fetch what it lacks, and run `verbatim server scrub` (docs/backup.md, "Damaged files").',
     start: 'Wait until it has heard the others, and start those that are down.',
     progress: 'Check the disks, the connections and the logs of all orderers.',
     quorum:

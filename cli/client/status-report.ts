@@ -1,6 +1,6 @@
 /** The output of `verbatim status`: a table of the orderers, and sentences about what needs attention. */
 
-import { escapeForTerminal } from '../../base/terminal-text.ts';
+import { escapeText } from '../../base/terminal-text.ts';
 import { memberOf } from '../../ledger/config/consortium.ts';
 import { expiryRemedy, expiryWarningMs } from '../../orderer/host/certificate-expiry.ts';
 import { describeProviders } from '../supervisor/orderer-state.ts';
@@ -114,7 +114,7 @@ export function statusNotes(status: NetworkStatus, nowMs: number): string[] {
       : []),
   ];
   // Parts of the notes are texts of the orderers.
-  return notes.map((note) => escapeForTerminal(Buffer.from(note)));
+  return notes.map(escapeText);
 }
 
 function describeUnreachable({ states, config }: NetworkStatus): string[] {

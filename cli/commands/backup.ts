@@ -1,4 +1,4 @@
-/** `verbatim backup` and `verbatim restore`: the files that they take, and what they print. */
+/** `verbatim server backup` and `verbatim server restore`: the files that they take, and what they print. */
 import { createReadStream, existsSync, rmSync, statSync } from 'node:fs';
 import { open, realpath } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
@@ -42,8 +42,8 @@ const backup = new Command('backup')
   .addHelpText(
     'after',
     exampleHelp(
-      'verbatim backup monday.backup',
-      'verbatim backup - --home /var/lib/verbatim/orderer2 | gzip > monday.backup.gz',
+      'verbatim server backup monday.backup',
+      'verbatim server backup - --home /var/lib/verbatim/orderer2 | gzip > monday.backup.gz',
     ),
   )
   .action(async (file, flags) => {
@@ -127,14 +127,17 @@ const restoreCommand = new Command('restore')
   .addHelpText(
     'after',
     exampleHelp(
-      'verbatim restore monday.backup',
-      'verbatim restore monday.backup --orderer 1 2 3 4',
-      'verbatim restore monday.backup --orderer 1 2 3 4 --channel trade',
+      'verbatim server restore monday.backup',
+      'verbatim server restore monday.backup --orderer 1 2 3 4',
+      'verbatim server restore monday.backup --orderer 1 2 3 4 --channel trade',
     ),
   )
   .action(async (file, { home, orderer, channel: channels, check }) => {
     if (file !== '-' && statSync(file).isDirectory())
-      throw new Failure('usage', `${file} is a folder, and not a file of \`verbatim backup\`.`);
+      throw new Failure(
+        'usage',
+        `${file} is a folder, and not a file of \`verbatim server backup\`.`,
+      );
     const input =
       file === '-'
         ? process.stdin
@@ -197,7 +200,7 @@ function nextSteps(plan: RestorePlan, { withoutKeys }: Contents): string[] {
   const command = kind === 'fabric' ? 'verbatim fabric network' : 'verbatim network';
   const isOwnedByRoot = dirname(home) === unitHome && statSync(home).uid === 0;
   const restart = existsSync(introductionFile(home))
-    ? 'the members agree on `verbatim propose restart`'
+    ? 'the members agree on `verbatim consortium propose restart`'
     : `the administrator runs \`${command} restart\``;
   const steps = [
     ...(withoutKeys

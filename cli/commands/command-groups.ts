@@ -45,3 +45,26 @@ export const commandGroups: CommandGroups = {
   fabric: () => import('./fabric.ts'),
   rdma: () => import('./rdma.ts'),
 };
+
+/**
+ * Entries of the help that contain other commands. Each of those also works without the name of its entry, as in the
+ * versions up to 0.5.
+ */
+export const families: Readonly<Record<string, { about: string; names: readonly string[] }>> = {
+  consortium: {
+    about: 'found or change a network with other organisations, and run your orderer in it',
+    names: ['card', 'propose', 'approve', 'apply', 'join', 'rekey', 'move', 'stop', 'restart'],
+  },
+  server: {
+    about: 'run, back up and check one orderer',
+    names: ['start', 'backup', 'restore', 'scrub', 'seed', 'probe', 'counter', 'rdma', 'host'],
+  },
+};
+
+/** The entries of the help, by who uses them. */
+export const headings: Readonly<Record<string, readonly string[]>> = {
+  'For applications:': ['submit', 'sign', 'keygen', 'sidecar'],
+  'For readers and auditors:': ['get', 'tail', 'verify'],
+  'For operators:': ['status', 'network', 'consortium', 'server', 'bench'],
+  'For the users of other systems:': ['fabric', 'coordination'],
+};

@@ -1,4 +1,4 @@
-/** `verbatim seed` and `verbatim probe`: prepare and check the orderer of a container. */
+/** `verbatim server seed` and `verbatim server probe`: prepare and check the orderer of a container. */
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
@@ -37,11 +37,14 @@ const seed = new Command('seed')
       'only make its key in the volume unless it has one, and print its card',
     ).conflicts(['key', 'records']),
   )
-  .option('--counter-entry <file>', 'for the card: the file of `verbatim counter seed --entry`')
+  .option(
+    '--counter-entry <file>',
+    'for the card: the file of `verbatim server counter seed --entry`',
+  )
   .addHelpText(
     'after',
     exampleHelp(
-      'VERBATIM_ID=2 verbatim seed --home /data/orderer --settings /etc/verbatim/orderer.json --records /admin/records --key /admin/orderer2/key.pem',
+      'VERBATIM_ID=2 verbatim server seed --home /data/orderer --settings /etc/verbatim/orderer.json --records /admin/records --key /admin/orderer2/key.pem',
     ),
   )
   .action(async ({ home, settings, records, key, card, counterEntry }) => {
@@ -61,7 +64,7 @@ const probeCommand = new Command('probe')
   .description('exit with 0 if the orderer of a folder on this machine is ready')
   .addOption(homeOption())
   .option('--live', 'if it responds, ready or not')
-  .addHelpText('after', exampleHelp('verbatim probe --home /var/lib/verbatim/orderer2'))
+  .addHelpText('after', exampleHelp('verbatim server probe --home /var/lib/verbatim/orderer2'))
   .action(async ({ home, live = false }) => {
     const { id, api, tls } = readFolderConfig(resolve(home));
     const options = { live, hasTls: tls.certificateFile !== undefined };

@@ -1,4 +1,4 @@
-/** `verbatim counter …`: creates, runs and inspects the trusted counter of one orderer. */
+/** `verbatim server counter …`: creates, runs and inspects the trusted counter of one orderer. */
 import { statSync } from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { attempt } from '../../base/attempt.ts';
@@ -57,7 +57,10 @@ function requireHome(home: string | undefined): string {
 const create = new Command('create')
   .description('create key and state of a counter, and print its entry for a config')
   .addOption(homeOption().makeOptionMandatory())
-  .addHelpText('after', exampleHelp('verbatim counter create --home /var/lib/verbatim-counter/1'))
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim server counter create --home /var/lib/verbatim-counter/1'),
+  )
   .action(async ({ home }) => {
     const member = await explaining('configuration', () => createCounter(home)).catch((error) => {
       // The shell has emptied the file of the entry, if the command is repeated.
@@ -72,7 +75,7 @@ const run = new Command('run')
   .description('run a counter in the foreground')
   .addOption(homeOption().makeOptionMandatory())
   .option('--socket <path>', 'where it listens (default: `socket` in its folder)')
-  .addHelpText('after', exampleHelp('verbatim counter run --home .verbatim/counter1'))
+  .addHelpText('after', exampleHelp('verbatim server counter run --home .verbatim/counter1'))
   .action(async ({ home, socket }) => {
     const args = [counterProgram, '--home', home, ...(socket ? ['--socket', socket] : [])];
     // A counter must run as the user that owns its folder, so root changes to that user.
@@ -87,7 +90,7 @@ const show = new Command('show')
   .addOption(channelOption('for this channel (default: for a channel that is new to the counter)'))
   .addHelpText(
     'after',
-    exampleHelp('verbatim counter show --home .verbatim/counter1 --channel verbatim'),
+    exampleHelp('verbatim server counter show --home .verbatim/counter1 --channel verbatim'),
   )
   .action(async ({ home, socket, channel = newChannel }) => {
     printMember(
@@ -104,7 +107,9 @@ const renew = new Command('renew')
   .addOption(channelOption('the channel').makeOptionMandatory())
   .addHelpText(
     'after',
-    exampleHelp('verbatim counter renew --socket .verbatim/counter1/socket --channel verbatim'),
+    exampleHelp(
+      'verbatim server counter renew --socket .verbatim/counter1/socket --channel verbatim',
+    ),
   )
   .action(async ({ home, socket, channel }) => {
     const call = { kind: 'renew' } as const;
@@ -129,7 +134,7 @@ const seed = new Command('seed')
   .option('--key <file>', 'the key.pem of a counter that has never run (default: a new key)')
   .requiredOption(
     '--entry <file>',
-    'what `verbatim counter show` prints for it; written without --key',
+    'what `verbatim server counter show` prints for it; written without --key',
   )
   .option(
     '--records <place>',
@@ -138,7 +143,7 @@ const seed = new Command('seed')
   .addHelpText(
     'after',
     exampleHelp(
-      'verbatim counter seed --home /data/counter --key /admin/counter2/key.pem --entry /admin/counter2/entry --records /admin/records',
+      'verbatim server counter seed --home /data/counter --key /admin/counter2/key.pem --entry /admin/counter2/entry --records /admin/records',
     ),
   )
   .action(async ({ home, key, entry, records }) => {

@@ -85,7 +85,7 @@ const certificatesOption = [
 
 const counterOption = [
   '--counter <key:instance>',
-  'in the fault model hybrid: its counter, as `verbatim counter show` prints it',
+  'in the fault model hybrid: its counter, as `verbatim server counter show` prints it',
   parseCounterOption,
 ] as const;
 

@@ -119,7 +119,7 @@ async function limitOwnOrderer({ home }: Survey, fits: readonly ChannelFit[], gi
     );
     const assignments = needed.map(([name, value]) => `${name}=${value}`).join(' ');
     const option = index === 0 ? '' : ` --channel ${channel}`;
-    return assignments ? `  verbatim propose settings${option} ${assignments}` : [];
+    return assignments ? `  verbatim consortium propose settings${option} ${assignments}` : [];
   });
   if (proposals.length === 0) return console.log(`This orderer stores at most ${gigabytes} GB.`);
   throw new Failure(

@@ -1,4 +1,4 @@
-/** `verbatim card`, `join`, `rekey`, `move` and `stop`: the orderer on the server of one party. */
+/** `verbatim consortium card`, `join`, `rekey`, `move` and `stop`: the orderer on the server of one party. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { describeKey } from '../../ledger/consortium/describe-change.ts';
@@ -36,7 +36,7 @@ const serviceOption = [
 function parseCounterFlag(text: string) {
   const counter = parseCounter(text);
   if (counter !== undefined) return counter;
-  throw new InvalidArgumentError('It must be what `verbatim counter create` has printed.');
+  throw new InvalidArgumentError('It must be what `verbatim server counter create` has printed.');
 }
 
 /** Runs one command at a time in the home of this server. */
@@ -62,7 +62,7 @@ const card = new Command('card')
   .option('--new-orderer', 'make a new key, for an orderer that replaces the one installed here')
   .addHelpText(
     'after',
-    exampleHelp('verbatim card alpha --member member.pub --host a.example > alpha.card'),
+    exampleHelp('verbatim consortium card alpha --member member.pub --host a.example > alpha.card'),
   )
   .action((name, { host, member, counter, newOrderer = false, ...ports }) =>
     onServer(async (home) => {
@@ -80,13 +80,15 @@ const card = new Command('card')
   );
 
 const join = new Command('join')
-  .description("install and start this machine's orderer; a newcomer also applies the proposal")
+  .description(
+    "start this machine's orderer, or install it from a proposal, which a new member also applies",
+  )
   .argument('[files...]', 'copies of the approved proposal (default: start the installed orderer)')
   .option(...serviceOption)
   .addOption(new Option('--no-start', 'only write its files').conflicts('service'))
   .addOption(anchorOption())
   .option('--yes', "join an owner's network without asking")
-  .addHelpText('after', exampleHelp('verbatim join p --service'))
+  .addHelpText('after', exampleHelp('verbatim consortium join p --service'))
   .action((files, flags) =>
     onServer((home) =>
       joinNetwork(home, files.length > 0 ? readProposal(files) : undefined, flags),
@@ -106,7 +108,7 @@ function changeOwnPart(flags: OwnChange & SignerFlags & JoinFlags & { readonly p
       if (proposal.kind !== 'listing') return formatProposal(proposal);
       throw new Failure(
         'rejected',
-        'No proposal was made: all channels have this key and these addresses already. `verbatim join` with the earlier proposal finishes that change.',
+        'No proposal was made: all channels have this key and these addresses already. `verbatim consortium join` with the earlier proposal finishes that change.',
       );
     }
     if (flags.service) requireServicePossible(home);
@@ -116,7 +118,10 @@ function changeOwnPart(flags: OwnChange & SignerFlags & JoinFlags & { readonly p
 
 const rekey = changingCommand('rekey')
   .description("give this member's orderer a new key")
-  .addHelpText('after', exampleHelp('verbatim rekey', 'verbatim rekey --propose > p'))
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim consortium rekey', 'verbatim consortium rekey --propose > p'),
+  )
   .action((flags) => changeOwnPart({ ...flags, hasNewKey: true }));
 
 const move = changingCommand('move')
@@ -130,15 +135,17 @@ const move = changingCommand('move')
   .addHelpText(
     'after',
     exampleHelp(
-      'verbatim move --host b2.example',
-      'verbatim move beta --host f.example --anchor main.anchor --service',
+      'verbatim consortium move --host b2.example',
+      'verbatim consortium move beta --host f.example --anchor main.anchor --service',
     ),
   )
   .action((name, flags) => changeOwnPart({ ...flags, name }));
 
 const stop = new Command('stop')
-  .description("stop this machine's orderer until the next `verbatim join`; its chain is kept")
-  .addHelpText('after', exampleHelp('verbatim stop'))
+  .description(
+    "stop this machine's orderer until the next `verbatim consortium join`; its chain is kept",
+  )
+  .addHelpText('after', exampleHelp('verbatim consortium stop'))
   .action(() =>
     onServer(async (home) => {
       const [folder] = listOrdererFolders(home);

@@ -102,7 +102,7 @@ const replace = joiningCommand('replace')
   .addOption(
     new Option(
       '--card <file>',
-      'for a container in a new volume: the card of `verbatim seed --card`',
+      'for a container in a new volume: the card of `verbatim server seed --card`',
     ).conflicts(['ssh', 'api', 'transport', 'fallback', 'counter', 'settings']),
   )
   .argument('<orderer>', 'number of the orderer', parseOrdererId)

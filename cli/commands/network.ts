@@ -111,7 +111,7 @@ const init = creatingCommand('init')
   .addOption(
     new Option(
       '--cards <files...>',
-      'for containers: the card of each orderer, from `verbatim seed --card`',
+      'for containers: the card of each orderer, from `verbatim server seed --card`',
     ).conflicts(['ssh', 'hosts', 'orderers', 'provider', 'durability', 'access']),
   )
   .addOption(
@@ -285,9 +285,9 @@ async function findMembers(network: Network): Promise<{ id: number; url: string 
 
 const adviseElsewhere: NonNullable<NetworkKind['adviseElsewhere']> = (name, id) => {
   const advice = {
-    down: `\`systemctl stop ${unitName(id)}\`, or end \`verbatim start\``,
+    down: `\`systemctl stop ${unitName(id)}\`, or end \`verbatim server start\``,
     kill: `\`systemctl kill --signal=KILL ${unitName(id)}\`, or send SIGKILL to the process of the orderer`,
-    logs: `\`journalctl --unit ${unitName(id)} --output cat\`, or read the output of \`verbatim start\``,
+    logs: `\`journalctl --unit ${unitName(id)} --output cat\`, or read the output of \`verbatim server start\``,
   };
   return `On the machine of each, use ${advice[name]}.`;
 };
@@ -315,33 +315,24 @@ const access = accessCommands({
 });
 
 const network = new Command('network').description(
-  'create, run and change a network of orderers on this machine',
+  'create, run and change a network that has one owner, on this machine or by ssh',
 );
-for (const command of [
-  init,
-  start,
-  up,
-  ...processCommands({
-    command: 'verbatim network',
-    open: () => supervise(openNetwork(networkHome())),
-    fetchRows,
-    fetchNotes,
-    adviseElsewhere,
-  }),
-  ...memberCommands,
-  channelsCommand,
-  administratorCommand,
-  settingsCommand,
-  limitCommand,
-  writersCommand,
-  allowCommand,
-  addressCommand,
-  publishCommand,
-  ...access,
-  tlsCommand,
-]) {
-  network.addCommand(command);
-}
+const processes = processCommands({
+  command: 'verbatim network',
+  open: () => supervise(openNetwork(networkHome())),
+  fetchRows,
+  fetchNotes,
+  adviseElsewhere,
+});
+for (const [heading, group] of Object.entries({
+  'Run the network:': [init, start, up, ...processes],
+  'Change its orderers:': [...memberCommands, addressCommand, publishCommand],
+  'Change its channels:': [channelsCommand, settingsCommand, limitCommand],
+  'Decide who may use it:': [writersCommand, ...access, tlsCommand, administratorCommand],
+}))
+  for (const command of group) network.addCommand(command.helpGroup(heading));
+network.addCommand(allowCommand, { hidden: true });
+network.commandsGroup('Help:').helpCommand(true);
 network.hook('preAction', (_, command) => refuseInConsortium(command));
 
 export const commands = [network];

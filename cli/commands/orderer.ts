@@ -1,4 +1,4 @@
-/** `verbatim start` and `verbatim scrub`: run one orderer, or check the stored files. */
+/** `verbatim server start` and `verbatim server scrub`: run one orderer, or check the stored files. */
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';
@@ -22,7 +22,10 @@ const start = new Command('start')
   .requiredOption('--home <folder>', 'folder of the orderer, with its orderer.json')
   .argument('[settings...]', 'such as --api.listen=127.0.0.1:8001; override orderer.json')
   .allowUnknownOption()
-  .addHelpText('after', exampleHelp('verbatim start --home .verbatim/orderer1 --logLevel=debug'))
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim server start --home .verbatim/orderer1 --logLevel=debug'),
+  )
   .action(async (settings, { home }) => {
     if (existsSync(networkFile(home))) {
       throw new Failure(

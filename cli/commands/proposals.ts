@@ -1,4 +1,4 @@
-/** `verbatim propose`, `approve` and `apply`: the changes on which the members of a network agree. */
+/** `verbatim consortium propose`, `approve` and `apply`: the changes on which the members of a network agree. */
 import { Command, Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
@@ -28,7 +28,7 @@ function proposing(name: string, description: string, example: string) {
       integerParser(1, 365),
       validDaysDefault,
     )
-    .addHelpText('after', exampleHelp(`verbatim propose ${example} > p`));
+    .addHelpText('after', exampleHelp(`verbatim consortium propose ${example} > p`));
 }
 
 const proposingForChannel = (...texts: Parameters<typeof proposing>) =>
@@ -207,14 +207,14 @@ propose.addCommand(
 );
 
 const restart = new Command('restart')
-  .description("end this orderer's votes for a proposed restart, and add its statement")
+  .description("stop voting, and write into a restart proposal where this orderer's chain ends")
   .argument('<files...>', 'copies of the proposal; the first one gets all statements')
   .addOption(anchorOption())
   .addOption(withoutOption())
   .addOption(acceptLossOption())
   .option('--dry-run', 'only say what would be kept and lost, as far as the others have stopped')
   .option('--yes', 'go on without asking')
-  .addHelpText('after', exampleHelp('verbatim restart p'))
+  .addHelpText('after', exampleHelp('verbatim consortium restart p'))
   .action((files, flags) => runRestart(readProposal(files), files[0]!, flags));
 
 const approve = signingCommand('approve')
@@ -226,7 +226,10 @@ const approve = signingCommand('approve')
   .option('--yes', 'sign without asking')
   .addHelpText(
     'after',
-    exampleHelp('verbatim approve p', 'verbatim approve p --anchor main.anchor'),
+    exampleHelp(
+      'verbatim consortium approve p',
+      'verbatim consortium approve p --anchor main.anchor',
+    ),
   )
   .action(async (files, flags) => {
     const proposal = readProposal(files);
@@ -241,7 +244,10 @@ const apply = new Command('apply')
   .description('put an approved proposal in force, in all its channels')
   .argument('<files...>', 'copies of the proposal, whose approvals are merged')
   .addOption(anchorOption())
-  .addHelpText('after', exampleHelp('verbatim apply p', 'verbatim apply p.alpha p.beta p.gamma'))
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim consortium apply p', 'verbatim consortium apply p.alpha p.beta p.gamma'),
+  )
   .action(async (files, flags) => {
     const proposal = readProposal(files);
     if (proposal.kind === 'restart') return applyRestart(proposal, flags);

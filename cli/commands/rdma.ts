@@ -1,4 +1,4 @@
-/** `verbatim rdma …`: lists and tests the RDMA devices that the provider `verbs` can use. */
+/** `verbatim server rdma …`: lists and tests the RDMA devices that the provider `verbs` can use. */
 import { Command } from 'commander';
 import { exitCodes } from '../../base/failure.ts';
 import { machine } from '../../base/limits/machine.ts';
@@ -15,7 +15,7 @@ import { exampleHelp, printTable } from '../terminal/output.ts';
 
 const devices = new Command('devices')
   .description('list the ports of all RDMA devices')
-  .addHelpText('after', exampleHelp('verbatim rdma devices'))
+  .addHelpText('after', exampleHelp('verbatim server rdma devices'))
   .action(() => {
     printTable(
       requireNicPorts().map((port) => ({ ...port, addresses: port.addresses.join(' ') || 'none' })),
@@ -71,7 +71,7 @@ async function checkDevice(device: string, ports: readonly NicPort[]): Promise<b
 
 const check = new Command('check')
   .description('test each device: send, write and read data through it, and show any problems')
-  .addHelpText('after', exampleHelp('verbatim rdma check'))
+  .addHelpText('after', exampleHelp('verbatim server rdma check'))
   .action(async () => {
     const ports = requireNicPorts();
     for (const device of new Set(ports.map(({ card }) => card))) {

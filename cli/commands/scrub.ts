@@ -1,9 +1,8 @@
-/** `verbatim scrub`: finds the real folders of the orderers, and checks their files. */
+/** `verbatim server scrub`: finds the real folders of the orderers, and checks their files. */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { exitCodes, Failure, throwFailures } from '../../base/failure.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { stateFileName } from '../../counter/process/state-file.ts';
 import { findOrderer } from '../backup/location.ts';
 import { fetchMembers, findRemoteUrls } from '../channel/administration.ts';
@@ -120,7 +119,9 @@ async function remoteTargets(urls: readonly string[]): Promise<Target[]> {
     async findParts() {
       const url = responders.find((found) => found.id === id)?.url;
       if (url !== undefined) return partsOfRunning(url);
-      throw new Error('it does not respond. On its machine, `verbatim scrub` checks its folder');
+      throw new Error(
+        'it does not respond. On its machine, `verbatim server scrub` checks its folder',
+      );
     },
   }));
 }
@@ -136,7 +137,7 @@ export const scrubCommand = new Command('scrub')
   .option('--client-key <file>', 'the same')
   .addHelpText(
     'after',
-    `\nOn the machine of an orderer, it checks that orderer.\n${exampleHelp('verbatim scrub')}`,
+    `\nOn the machine of an orderer, it checks that orderer.\n${exampleHelp('verbatim server scrub')}`,
   )
   .action(async ({ home, orderer, ...tls }) => {
     if (home !== undefined && orderer !== undefined)
@@ -155,9 +156,7 @@ export const scrubCommand = new Command('scrub')
       if (counter !== undefined && existsSync(counter)) parts.push(counterPart(counter));
       for (const { name, scrub } of parts) {
         const subject = name === undefined ? `Orderer ${id}` : `Orderer ${id}, ${name}`;
-        await scrub((message) =>
-          console.error(`${subject}: ${escapeForTerminal(Buffer.from(message))}`),
-        )
+        await scrub((message) => console.error(`${subject}: ${message}`))
           .then(({ blocks, damaged }) => {
             if (blocks === 0 && damaged === 0 && name === undefined && whyEmpty)
               throw new Error(whyEmpty);

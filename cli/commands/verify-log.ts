@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { formatPosition } from '../../api/formats/positions.ts';
 import { findJson, tidyLines } from '../../base/mailed-text.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
+import { escapeText } from '../../base/terminal-text.ts';
 import { fromBase64, toHex } from '../../base/text.ts';
 import type { Client } from '../../client/client.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
@@ -58,7 +58,7 @@ export const verifyProofCommand = new Command('proof')
       const signed = `${cosigners.length} of ${witnesses.size} cosignatures valid`;
       console.log(`block ${verdict.block}, index ${verdict.index}: ${signed}`);
       printRestarts(verdict);
-      console.log(`log:      ${escapeForTerminal(Buffer.from(origin))}`);
+      console.log(`log:      ${escapeText(origin)}`);
       console.log(provenTransactionLines(proven).join('\n'));
     }),
   );

@@ -43,7 +43,7 @@ export async function applyProposal(
   if (known.length === 0)
     throw new Failure(
       'usage',
-      'The proposal founds a network. Each member runs `verbatim join` with it on its server.',
+      'The proposal founds a network. Each member runs `verbatim consortium join` with it on its server.',
     );
   const urls = givenUrls ?? networkUrls();
   const urlsOf = (name: string) =>
@@ -102,7 +102,7 @@ async function requireVoters(urls: readonly string[], { part, chain, after, isIn
     );
     const { n, quorum } = after.faultModel;
     if (n - absent.length >= quorum) return undefined;
-    return `Nothing was changed: the channel ${part.channel} would need ${quorum} of ${n} orderers, and ${absent.map(({ id }) => id).join(', ')} do not respond. Start them. A new orderer applies the proposal itself, with \`verbatim join\`.`;
+    return `Nothing was changed: the channel ${part.channel} would need ${quorum} of ${n} orderers, and ${absent.map(({ id }) => id).join(', ')} do not respond. Start them. A new orderer applies the proposal itself, with \`verbatim consortium join\`.`;
   });
   if (problem !== undefined) throw new Failure('failed', problem);
 }

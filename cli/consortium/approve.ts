@@ -164,6 +164,6 @@ function describeNextStep({ effects }: Review): string {
     ),
   );
   return joining.length > 0
-    ? `Next, run \`verbatim join\` with this file on the server of ${listNames(joining.map(({ name }) => name))}.`
-    : "Next, run `verbatim apply` with this file on any member's server.";
+    ? `Next, run \`verbatim consortium join\` with this file on the server of ${listNames(joining.map(({ name }) => name))}.`
+    : "Next, run `verbatim consortium apply` with this file on any member's server.";
 }

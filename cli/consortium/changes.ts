@@ -130,7 +130,7 @@ export function convertNetwork(configs: Configs, cards: readonly Card[]): Channe
       const orderer = ordererWith(config, card);
       if (orderer !== undefined) return withCard(result, orderer, card, true);
       throw new Error(
-        `no orderer has the key in the card of ${card.name}. Hand one over first, with \`verbatim propose replace\``,
+        `no orderer has the key in the card of ${card.name}. Hand one over first, with \`verbatim consortium propose replace\``,
       );
     }, agreed);
     const lacking = seated.seats.find(({ card }) => card === undefined);

@@ -98,7 +98,7 @@ export async function installOrderer(home: string, installation: Installation): 
     if (holdsKeyOf(folder, card) && isSameChain()) return folder;
     throw new Failure(
       'configuration',
-      `Orderer ${settings.id} was not installed: the key of its card is not in ${home}, or is that of an orderer with another number or chain. \`verbatim card --new-orderer\` makes a card with a new key.`,
+      `Orderer ${settings.id} was not installed: the key of its card is not in ${home}, or is that of an orderer with another number or chain. \`verbatim consortium card --new-orderer\` makes a card with a new key.`,
     );
   }
   async function fill(): Promise<void> {

@@ -176,7 +176,7 @@ function findSeat(home: string, target: NextConfig) {
   if (card === undefined)
     throw new Failure(
       'configuration',
-      `There is no card in ${home}. Run this command where \`verbatim card\` has run, as the same user.`,
+      `There is no card in ${home}. Run this command where \`verbatim consortium card\` has run, as the same user.`,
     );
   for (const keyFolder of [newOrdererFolder(home), ...listOrdererFolders(home)]) {
     for (const { id, identity: ordererKey, addresses } of target.consenters) {

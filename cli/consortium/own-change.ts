@@ -51,7 +51,7 @@ export async function proposeOwnChange(
   if (root === undefined || name === undefined)
     throw new Failure(
       'usage',
-      `${home} has no orderer of a member. On a new machine, use \`verbatim move <member> --anchor <file>\`. An owner uses \`verbatim network\`.`,
+      `${home} has no orderer of a member. On a new machine, use \`verbatim consortium move <member> --anchor <file>\`. An owner uses \`verbatim network\`.`,
     );
   const [folder = newOrdererFolder(home)] = listOrdererFolders(home);
   // An interrupted change may have listed the next key in some channels. A lost key is replaced in its own file.

@@ -68,7 +68,7 @@ async function signBlocks(terms: RestartTerms, approver: Approver): Promise<Rest
     // Each correct signer has stopped or lost its orderer. So no quorum goes on ordering while a liar keeps the block.
     if (findSilent(terms, stated).includes(stated.own.orderer))
       throw refusal(
-        'your own orderer has not stopped for it. Run `verbatim restart` on its server',
+        'your own orderer has not stopped for it. Run `verbatim consortium restart` on its server',
       );
     requireFirstSignature(terms, approver, stated);
   }
@@ -120,7 +120,7 @@ function chooseBlock(terms: RestartTerms, chain: Chain, without: readonly number
   const silent = nameOrderers(latest.config, findSilent(terms, latest));
   throw new Failure(
     'unverified',
-    `Nothing was signed: the file does not show that \`verbatim restart\` has ended for ${channel} at ${silent}. Ask there for a copy of the file. If a member takes no part, --without gives up all that only its orderer has.`,
+    `Nothing was signed: the file does not show that \`verbatim consortium restart\` has ended for ${channel} at ${silent}. Ask there for a copy of the file. If a member takes no part, --without gives up all that only its orderer has.`,
   );
 }
 

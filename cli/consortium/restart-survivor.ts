@@ -1,13 +1,11 @@
 /** How a member whose orderer is left reaches the orderers in a restart. It has no I/O of its own, so the simulator runs it, too. */
 
 import { Failure } from '../../base/failure.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toHex } from '../../base/text.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
-import { toUtf8 } from '../../ledger/protobuf.ts';
 import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
 import { ChannelRestart } from '../../orderer/restart/operator/channel-restart.ts';
 import type { Contact, Machine } from '../../orderer/restart/operator/contact.ts';
@@ -36,7 +34,7 @@ export type Survivor = Machine & {
 };
 
 const listProblems = ({ problems }: ChannelSurvey): string =>
-  problems.map((line) => `\n  ${escapeForTerminal(toUtf8(line))}`).join('');
+  problems.map((line) => `\n  ${line}`).join('');
 
 /** `known` has the addresses. The orderers must show a chain that has `root`. */
 export async function openChannel(

@@ -169,7 +169,9 @@ export const findUnconfirmed = (terms: RestartTerms): Card[] =>
 
 export function describeUnconfirmed(terms: RestartTerms): string | undefined {
   const names = listNames(findUnconfirmed(terms).map(({ name }) => name));
-  return names ? `First, ${names} must confirm the loss with \`verbatim approve\`.` : undefined;
+  return names
+    ? `First, ${names} must confirm the loss with \`verbatim consortium approve\`.`
+    : undefined;
 }
 
 export function requireConfirmed(terms: RestartTerms): void {

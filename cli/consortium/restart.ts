@@ -49,7 +49,8 @@ export type RestartFlags = ApproveFlags & {
   readonly dryRun?: boolean | undefined;
 };
 
-const nextTurn = 'Next, each member whose orderer is left runs `verbatim restart` with this file.';
+const nextTurn =
+  'Next, each member whose orderer is left runs `verbatim consortium restart` with this file.';
 
 /** A channel that was removed may have had the same name. */
 const recordOf = (signer: 'member' | 'orderer') => (config: VerifiedConfig) =>
@@ -122,7 +123,7 @@ function readTrusted(proposal: Proposal, { anchor }: RestartFlags): RestartTerms
   return terms;
 }
 
-/** `verbatim restart`. */
+/** `verbatim consortium restart`. */
 export async function runRestart(proposal: Proposal, file: string, flags: RestartFlags) {
   const terms = readTrusted(proposal, flags);
   const { config } = terms.chains[0]!;
@@ -131,8 +132,8 @@ export async function runRestart(proposal: Proposal, file: string, flags: Restar
   await writeProposal(file, turn.terms.proposal);
   console.log(
     turn.awaited.length > 0
-      ? `Your orderer has stopped. Pass ${file} on to ${nameOrderers(config, turn.awaited)}, for \`verbatim restart\`. It goes round until it is ready.`
-      : `${file} is ready. Next, ${config.faultModel.quorum} members sign it with \`verbatim approve\`.`,
+      ? `Your orderer has stopped. Pass ${file} on to ${nameOrderers(config, turn.awaited)}, for \`verbatim consortium restart\`. It goes round until it is ready.`
+      : `${file} is ready. Next, ${config.faultModel.quorum} members sign it with \`verbatim consortium approve\`.`,
   );
 }
 
@@ -167,7 +168,7 @@ function describeNext(terms: RestartTerms): string {
   if (terms.proposal.parts.length === 0) return nextTurn;
   try {
     for (const chain of terms.stopped) completeBlock(terms, chain);
-    return 'That is enough. Next, each member whose orderer is left runs `verbatim apply` with it.';
+    return 'That is enough. Next, each member whose orderer is left runs `verbatim consortium apply` with it.';
   } catch (error) {
     return (error as Error).message;
   }
@@ -202,7 +203,8 @@ export async function applyRestart(proposal: Proposal, flags: RestartFlags): Pro
     console.log(`The channel ${config.channel} continues with block ${config.block}.`);
   }
   const lost = listNames(terms.cards.map(({ name }) => name));
-  if (lost) console.log(`Next, run \`verbatim join\` with this file on the server of ${lost}.`);
+  if (lost)
+    console.log(`Next, run \`verbatim consortium join\` with this file on the server of ${lost}.`);
   console.log('When the network orders, take a backup, and hand out `verbatim get anchor`.');
 }
 
@@ -218,7 +220,7 @@ export function restartedConfigs(
   const own = findOwnCard(networkHome());
   if (!terms.cards.some(({ bytes }) => own && equalBytes(bytes, own.bytes)))
     throw refusal(
-      `it lacks the card in ${networkHome()}. An orderer that is left needs \`verbatim apply\``,
+      `it lacks the card in ${networkHome()}. An orderer that is left needs \`verbatim consortium apply\``,
     );
   return terms.chains.map((chain) =>
     terms.stopped.some(({ shown }) => shown === chain.shown)

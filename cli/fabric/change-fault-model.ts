@@ -85,7 +85,7 @@ function toChange(
       if (!isSameCounter(wanted, listed) || hasSameKey(wanted, inForce)) return wanted;
       throw new Failure(
         'failed',
-        `A restart has replaced this counter of consenter ${id}. To use it again, first give it another instance with \`verbatim counter renew --channel ${config.channel}\`.`,
+        `A restart has replaced this counter of consenter ${id}. To use it again, first give it another instance with \`verbatim server counter renew --channel ${config.channel}\`.`,
       );
     });
   return switchFaultModel(config, { name, counters });

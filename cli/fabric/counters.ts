@@ -32,7 +32,7 @@ function readEntry(folder: string): CounterEntry | undefined {
   if (entry !== undefined) return entry;
   throw new Failure(
     'configuration',
-    `${file} is damaged. Write into it what \`verbatim counter show\` prints for that counter.`,
+    `${file} is damaged. Write into it what \`verbatim server counter show\` prints for that counter.`,
   );
 }
 
@@ -78,5 +78,5 @@ function readFolder(folder: string, channel?: string): CounterEntry {
 /** For orderers on other machines: a line that follows the advice to start them, if they have counters. */
 export function counterAdvice({ home, orderers }: FabricNetwork, ids = orderers): string {
   if (!ids.some((id) => hasCounter(counterFolder(home, id)))) return '';
-  return '\nThe subfolder `counter` of an orderer has its trusted counter. Move it to that machine, so that no copy stays here, and start it there with `verbatim counter run --home`, as another user (docs/fault-models.md). Never start a second copy of it.';
+  return '\nThe subfolder `counter` of an orderer has its trusted counter. Move it to that machine, so that no copy stays here, and start it there with `verbatim server counter run --home`, as another user (docs/fault-models.md). Never start a second copy of it.';
 }

@@ -1,7 +1,7 @@
 /** The failures and warnings that `verbatim fabric network status` lists below its table, each with its remedy. */
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
+import { escapeText } from '../../base/terminal-text.ts';
 import { readPemFiles } from '../../fabric/settings/msp-folder.ts';
 import { earliestExpiryMs } from '../../orderer/files/certificate-check.ts';
 import { describeExpiry, expiryRemedy } from '../../orderer/host/certificate-expiry.ts';
@@ -49,7 +49,7 @@ export function describeFailures(reports: readonly Report[], quorum: number): st
     ]),
   ];
   // Parts of the notes are texts of the orderers.
-  return notes.map((note) => escapeForTerminal(Buffer.from(note)));
+  return notes.map(escapeText);
 }
 
 function describeFailure({ id, state, deadEnd, failedChecks, isOpening }: Report): string[] {

@@ -24,7 +24,7 @@ export function createHome(
     }
     if (names.length > 0) {
       const advice = names.some((name) => name.startsWith(unfinishedPrefix))
-        ? ' If `verbatim restore` was interrupted there, repeat it.'
+        ? ' If `verbatim server restore` was interrupted there, repeat it.'
         : '';
       throw new Failure(
         'configuration',

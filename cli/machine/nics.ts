@@ -72,7 +72,7 @@ export function findNicAddress(ports: readonly NicPort[] = requireNicPorts()): s
   if (address !== undefined) return toHost(address);
   throw new Failure(
     'configuration',
-    'No usable RDMA device. `verbatim rdma check` shows the reasons.',
+    'No usable RDMA device. `verbatim server rdma check` shows the reasons.',
   );
 }
 

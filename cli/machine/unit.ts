@@ -46,7 +46,7 @@ export function describeInstalled(home: string): string | undefined {
   const id = unitOrdererOf(folder);
   const tools =
     id === undefined
-      ? `\`verbatim start --home ${folder}\` runs it`
+      ? `\`verbatim server start --home ${folder}\` runs it`
       : `\`systemctl\` starts and stops it as ${unitName(id)}, \`journalctl --unit ${unitName(id)}\` shows its log`;
   return `This machine has the orderer in ${folder}: ${tools}, and \`verbatim status\` shows its state. Commands that change the network belong on the administrator's machine.`;
 }

@@ -145,7 +145,7 @@ async function chooseCounter(
   if (counter !== undefined) return counter;
   throw new Failure(
     'usage',
-    `Orderer ${id} needs a counter for channel "${hybrid.channel}". Create and start one on its machine, as docs/fault-models.md shows. Then add what \`verbatim counter create\` has printed: --counter <key>:<instance>`,
+    `Orderer ${id} needs a counter for channel "${hybrid.channel}". Create and start one on its machine, as docs/fault-models.md shows. Then add what \`verbatim server counter create\` has printed: --counter <key>:<instance>`,
   );
 }
 
@@ -190,5 +190,5 @@ export async function removeOrderer(survey: Survey, id: number): Promise<string>
   const stop = `Orderer ${id} is not in the channel. Stop it${placeOf(survey, id)}:`;
   return layoutOf(survey.installations, id) === 'unit'
     ? step(stop, `systemctl disable --now ${unitName(id)}`)
-    : `${stop} end \`verbatim start\`, or its service.`;
+    : `${stop} end \`verbatim server start\`, or its service.`;
 }

@@ -61,7 +61,7 @@ export function installSteps(layout: Layout, folder: string, id: number, api: st
     ];
   }
   const start = (home: string): string =>
-    step('Start it on its machine:', `verbatim start --home ${home}`);
+    step('Start it on its machine:', `verbatim server start --home ${home}`);
   if (isOwnAddress(host)) return [start(quote(folder))];
   const copy = step(
     `Copy the folder of orderer ${id} and the files of the network to its machine. Move an earlier orderer${id} out of the way first:`,

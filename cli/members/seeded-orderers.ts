@@ -1,4 +1,4 @@
-/** Lists orderers that have made their keys in the volumes of containers, by the cards of `verbatim seed --card`. */
+/** Lists orderers that have made their keys in the volumes of containers, by the cards of `verbatim server seed --card`. */
 
 import { Failure } from '../../base/failure.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';

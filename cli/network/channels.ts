@@ -4,7 +4,7 @@ import type { ChannelJson } from '../../api/formats/json-types.ts';
 import { channels as channelsSchema } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
+import { escapeText } from '../../base/terminal-text.ts';
 import { toHex } from '../../base/text.ts';
 import {
   defaultFetch,
@@ -70,10 +70,7 @@ async function askOrderer(id: number, url: string, init: FetchInit) {
     response.status === 403
       ? ' On several machines, copy clients.json of the network to each.'
       : '';
-  throw new Failure(
-    'rejected',
-    `Orderer ${id}: ${escapeForTerminal(Buffer.from(detail))}${advice}`,
-  );
+  throw new Failure('rejected', `Orderer ${id}: ${escapeText(detail)}${advice}`);
 }
 
 /** Throws a Failure unless a channel may have this name. */

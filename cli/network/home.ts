@@ -17,7 +17,7 @@ import { describeInstalled, unitHome } from '../machine/unit.ts';
 
 /** A new network in the place of a lost one would refuse its backup. */
 export const lostNetworkAdvice =
-  'If its folder was lost, create no new one, and run `verbatim restore <backup>`.';
+  'If its folder was lost, create no new one, and run `verbatim server restore <backup>`.';
 
 /** The content of `network.json`. */
 export type Network = NetworkBase & {
@@ -91,7 +91,7 @@ export const keyFile = (home: string, owner: 'client' | 'admin'): string =>
   join(home, owner, 'key.pem');
 /** The token of the command line. */
 export const tokenFile = (home: string): string => join(home, 'client', 'token');
-/** True after `verbatim join`. An owner keeps the token of the command line off its servers. */
+/** True after `verbatim consortium join`. An owner keeps the token of the command line off its servers. */
 export const isMemberHome = (home: string): boolean =>
   [ownCardFile(home), tokenFile(home)].every(existsSync);
 export const clientsFile = (home: string): string => join(home, 'clients.json');
@@ -222,7 +222,7 @@ export function findNetwork(home: string): Network | undefined {
 }
 
 export const memberAdvice =
-  "On a member's server, `verbatim join` starts the orderer, `verbatim status` shows all of them, and `verbatim propose` changes the network.";
+  "On a member's server, `verbatim consortium join` starts the orderer, `verbatim status` shows all of them, and `verbatim consortium propose` changes the network.";
 
 export function openNetwork(home: string): Network {
   const network = findNetwork(home);

@@ -29,7 +29,7 @@ export function describeInstallation(home: string): string {
   const counter = existsSync(counterHome(home, 1))
     ? ' It also needs counter<i>/, which runs under another user than the orderer, as docs/fault-models.md shows.'
     : '';
-  return `Machine i needs ${files.join(', ')} and orderer<i>/.${counter} Start the orderer there with \`systemctl start ${unitName('<i>')}\` if it is installed as in docs/operations.md, or else with \`verbatim start --home <folder>/orderer<i>\`.`;
+  return `Machine i needs ${files.join(', ')} and orderer<i>/.${counter} Start the orderer there with \`systemctl start ${unitName('<i>')}\` if it is installed as in docs/operations.md, or else with \`verbatim server start --home <folder>/orderer<i>\`.`;
 }
 
 /** Throws if the whole network runs on other machines, or may do so. */

@@ -88,7 +88,7 @@ type LaterLedger = {
   readonly config: ChannelConfig;
 };
 
-/** These folders of a channel, and those into which `verbatim restore` has moved their earlier ledgers. */
+/** These folders of a channel, and those into which `verbatim server restore` has moved their earlier ledgers. */
 const withReplacedLedgers = (folders: readonly string[]): string[] =>
   folders.filter(existsSync).flatMap((folder) => {
     const replaced = readdirSync(folder).filter((name) => /^replaced-\d+$/.test(name));

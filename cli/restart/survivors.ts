@@ -2,9 +2,7 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { exitCodes, Failure } from '../../base/failure.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import { toUtf8 } from '../../ledger/protobuf.ts';
 import { type Administration, findConsenter } from '../channel/administration.ts';
 import { findAdministrator } from '../channel/config-change.ts';
 import { requestFailure } from '../client/connection.ts';
@@ -94,7 +92,7 @@ export async function findSurvivors(administration: Administration, exclusions: 
         .map((member) => describeSilent(member, urlsOf(member, responders, config)))
         .join(' ');
       const remedy = describeRemedy(local, lost, silent, survivors);
-      const details = problems.map((line) => `\n  ${escapeForTerminal(toUtf8(line))}`).join('');
+      const details = problems.map((line) => `\n  ${line}`).join('');
       if (isLate)
         throw new Failure('timeout', `${problem} ${remedy} Nothing was changed.${details}`);
     }

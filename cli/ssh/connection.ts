@@ -2,7 +2,6 @@
 import { execFile } from 'node:child_process';
 import { isatty } from 'node:tty';
 import { Failure, throwFailures } from '../../base/failure.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { version } from '../../base/version.ts';
 import { requireHosts } from '../machine/addresses.ts';
 import { type Answer, type Message, parseAnswer, type Request } from './requests.ts';
@@ -20,6 +19,7 @@ const sshOptions = [
   'ConnectTimeout=10',
   'ForwardAgent=no',
   'ForwardX11=no',
+  'RemoteCommand=none',
   'RequestTTY=no',
   'ServerAliveInterval=10',
 ].flatMap((option) => ['-o', option]);
@@ -40,7 +40,7 @@ export function requireDestination(text: string): void {
 
 /** The end of a text of others, on one line. */
 const quote = (text: string): string =>
-  escapeForTerminal(Buffer.from(text.trim().slice(-quotedCharactersMax).replace(/\s+/g, ' ')));
+  text.trim().slice(-quotedCharactersMax).replace(/\s+/g, ' ');
 
 type Outcome = { readonly code: unknown; readonly stdout: string; readonly stderr: string };
 

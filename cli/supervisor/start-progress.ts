@@ -1,8 +1,6 @@
 /** Follows the starts of orderers, which can take minutes on a slow machine or with a long chain. */
 import type { ProgressJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
-import { toUtf8 } from '../../ledger/protobuf.ts';
 import { readProcessStat } from '../machine/processes.ts';
 import { Progress } from '../terminal/progress.ts';
 
@@ -25,7 +23,7 @@ export class StartProgress {
       this.#furthest.set(key, done);
       this.steps++;
       const text = total ? `${task}: ${done} of ${total}` : task;
-      this.#reports.advance(`${name} is starting, ${escapeForTerminal(toUtf8(text))}`);
+      this.#reports.advance(`${name} is starting, ${text}`);
     }
   }
 }

@@ -83,7 +83,7 @@ export function parseCounterOption(text: string): CounterEntry {
   const counter = parseCounter(text);
   if (counter !== undefined) return counter;
   throw new InvalidArgumentError(
-    'A counter is <key>:<instance>, with 64 and 48 hex digits, as `verbatim counter show` prints it.',
+    'A counter is <key>:<instance>, with 64 and 48 hex digits, as `verbatim server counter show` prints it.',
   );
 }
 

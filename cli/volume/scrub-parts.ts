@@ -1,4 +1,4 @@
-/** Finds what `verbatim scrub` checks at one orderer: a running or a stopped one, for REST or for Fabric. */
+/** Finds what `verbatim server scrub` checks at one orderer: a running or a stopped one, for REST or for Fabric. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ScrubStepJson } from '../../api/formats/json-types.ts';

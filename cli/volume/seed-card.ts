@@ -10,7 +10,7 @@ import { readTextFile } from '../../orderer/files/text-file.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { newKeyFile, readSeedConfig, type SeedOptions } from './seed.ts';
 
-/** Keeps a key that exists. `entryFile`: what `verbatim counter seed` has written, if it exists. */
+/** Keeps a key that exists. `entryFile`: what `verbatim server counter seed` has written, if it exists. */
 export async function seedCard(
   options: Pick<SeedOptions, 'home' | 'settings' | 'environment'>,
   entryFile: string | undefined,

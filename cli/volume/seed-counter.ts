@@ -23,7 +23,7 @@ import type { SeedOptions, SeedResult } from './seed.ts';
 import { addRecordFor, seedIdFile } from './seed-records.ts';
 
 export type CounterSeedOptions = Pick<SeedOptions, 'home' | 'addRecord' | 'onWarning'> & {
-  /** The files with its private key, and with the line that `verbatim counter show` has printed. */
+  /** The files with its private key, and with the line that `verbatim server counter show` has printed. */
   readonly key: string;
   readonly entry: string;
 };
@@ -37,7 +37,7 @@ export async function seedCounter(options: CounterSeedOptions): Promise<SeedResu
   if (entry === undefined || toHex(entry.key) !== key) {
     throw new Failure(
       'configuration',
-      `${options.entry} must have what \`verbatim counter show\` prints for the key in ${options.key}.`,
+      `${options.entry} must have what \`verbatim server counter show\` prints for the key in ${options.key}.`,
     );
   }
   const record = `verbatim-counter-${key.slice(0, 24)}`;

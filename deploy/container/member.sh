@@ -1,7 +1,7 @@
 #!/bin/sh
-# Runs the orderer of one member. The container is idle until `verbatim join` has named its folder in the start file.
+# Runs the orderer of one member. The container is idle until `verbatim consortium join` has named its folder in the start file.
 trap 'exit 0' TERM INT
-[ -s "$VERBATIM_START_FILE" ] || echo 'Waiting for `verbatim card` and `verbatim join` in this container.'
+[ -s "$VERBATIM_START_FILE" ] || echo 'Waiting for `verbatim consortium card` and `verbatim consortium join` in this container.'
 until [ -s "$VERBATIM_START_FILE" ]; do sleep 1; done
 # Kubernetes may open the files of a volume to the group of the pod, and Verbatim rejects such keys.
 chmod go= "$VERBATIM_HOME"/*/key.pem* "$VERBATIM_HOME"/client/token 2>/dev/null

@@ -72,7 +72,7 @@ export async function readGenesisBlock(folder: string): Promise<Uint8Array> {
   if ((await folders.listFolder(folder)).includes(folders.genesisFile))
     return readBlockFile(
       join(folder, folders.genesisFile),
-      'copy it from another orderer, or stop this one and run `verbatim scrub`',
+      'copy it from another orderer, or stop this one and run `verbatim server scrub`',
     );
   throw new Error(
     `${folder} is the folder of a channel, and has no ${folders.genesisFile}. Copy that file from another orderer or from a backup.`,

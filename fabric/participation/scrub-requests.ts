@@ -1,5 +1,5 @@
 /**
- * The resources of `verbatim scrub` below `/participation/v1/channels`, which Fabric's orderers do not have:
+ * The resources of `verbatim server scrub` below `/participation/v1/channels`, which Fabric's orderers do not have:
  *
  *     POST _scrub                  checks keys and settings, and lists the channels. No channel can have this name
  *     POST <name>/scrub?step=<n>   takes one step of the check of a channel, as `/v1/scrub` of the REST interface does

@@ -169,7 +169,7 @@ function findWriterDefect(creator: Uint8Array, writers: readonly Uint8Array[]): 
   const candidates = indexWriters(writers).get(keyId) ?? [];
   const listed = candidates.find(({ mspId }) => mspId === own.mspId) ?? candidates[0];
   if (listed === undefined)
-    return 'its key is not listed; an administrator adds it with `verbatim network writers add`, or the members of a consortium with `verbatim propose writers add`';
+    return 'its key is not listed; an administrator adds it with `verbatim network writers add`, or the members of a consortium with `verbatim consortium propose writers add`';
   const defects = [
     own.mspId !== listed.mspId &&
       `its MSP ID is ${quote(own.mspId)} and must be ${quote(listed.mspId)}`,

@@ -130,7 +130,7 @@ export class Host<Settings extends HostSettings = HostSettings> {
     return this.#files().flatMap(({ rejection }) => rejection ?? []);
   }
 
-  /** Like `reload`, for `verbatim scrub`. Only the operator can repair these files. */
+  /** Like `reload`, for `verbatim server scrub`. Only the operator can repair these files. */
   checkFiles(): Damage[] {
     this.reload();
     const remedy = 'correct it, or restore it from a backup, before the next start';

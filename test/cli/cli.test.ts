@@ -13,7 +13,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import type { CommandUnknownOpts } from 'commander';
 import t, { type Test } from 'tap';
-import { commandGroups } from '../../cli/commands/command-groups.ts';
+import { commandGroups, families, headings } from '../../cli/commands/command-groups.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { reserveBasePort } from '../networks/ports.ts';
@@ -59,6 +59,32 @@ t.test('help: every command has a description and an example', async (t) => {
       t.match(help(leaf), /Example:\n {2}\S/, leaf.name());
     }
   }
+});
+
+t.test('help: has few entries, and each released name works alone and in its entry', async (t) => {
+  const entries = (await verbatim(['--help'], {})).stdout.match(/(?<=^ {2})[a-z]+/gm)!;
+  t.strictSame(entries, [...Object.values(headings).flat(), 'help']);
+  const inFamilies = Object.values(families).flatMap(({ names }) => names);
+  t.strictSame(
+    Object.keys(commandGroups).filter((name) => ![...entries, ...inFamilies].includes(name)),
+    [],
+  );
+  for (const [family, name] of [
+    ['consortium', 'stop'],
+    ['server', 'probe'],
+  ] as const)
+    for (const words of [[name], [family, name]]) {
+      const usage = new RegExp(`^Usage: verbatim ${words.join(' ')} `);
+      t.match(await verbatim([...words, '--help'], {}), { code: 0, stdout: usage, stderr: /^$/ });
+    }
+  t.match(await verbatim(['help', 'join'], {}), { code: 0, stdout: /^Usage: verbatim join/ });
+  t.match(await verbatim(['server', 'bakup'], {}), { code: 2, stderr: /mean backup/ });
+});
+
+t.test('messages: no control sequence reaches the terminal', async (t) => {
+  const { run } = await startOrderer(t);
+  const { stderr } = await run('submit -f \x1b[2Jmissing');
+  t.match(stderr, '\\x1b[2Jmissing');
 });
 
 t.test('submit, get, verify: from data to a receipt that is verified offline', async (t) => {

@@ -61,7 +61,7 @@ t.test('ssh: each wrong answer gets an error with the machine and the cause', as
   );
   await t.rejects(answering({ publicKey: 'key' }), /invalid public key/);
   await t.rejects(answering({ time: '2001-01-01' }), /clock of root@h1 differs/);
-  await t.rejects(answering({ error: '\x1b[2J\nDone' }), { message: 'root@h1: \\x1b[2J Done' });
+  await t.rejects(answering({ error: '\x1b[2J\nDone' }), { message: 'root@h1: \x1b[2J Done' });
   await t.rejects(after('while printf %9999s; do :; done'), /sent more than 65536 bytes/);
   await t.rejects(after('echo Welcome'), /gave no valid answer/);
   await t.rejects(after('echo unknown command >&2; exit 2'), /has an earlier verbatim/);

@@ -150,7 +150,7 @@ t.test('status: names the command for lost machines, by the kind of network', as
     config: { ...config, ...change } as typeof config,
   }));
   t.match(notesFor(two, fabric), [/`verbatim fabric network restart --without 3 4`/]);
-  t.match(notesFor(two, consortium), [/`verbatim propose restart <cards...>`/]);
+  t.match(notesFor(two, consortium), [/`verbatim consortium propose restart <cards...>`/]);
 });
 
 t.test('status: each section of the manual that a remedy names exists', async (t) => {

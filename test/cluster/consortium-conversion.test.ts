@@ -120,7 +120,7 @@ t.test("propose members: the founder's key changes nothing afterwards", async (t
   await t.rejects(clientOf(beta).submit(update), { code: 'config-unauthorised' });
   t.match(await alpha.run(['network', 'settings', 'depth=4', '--key', founder.key]), {
     code: 7,
-    stderr: /verbatim propose settings/,
+    stderr: /verbatim consortium propose settings/,
   });
   t.match(await alpha.run(['network', 'channels', 'remove', 'old', '--yes']), {
     code: 7,

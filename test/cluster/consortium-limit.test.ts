@@ -12,7 +12,7 @@ t.test('disk limit: in a consortium, it prints the proposals with which it holds
   await apply(['channel', 'trade']);
   const { code, stdout } = await alpha.run(['network', 'limit', '0.08']);
   t.not(code, 0);
-  const proposals = [...stdout.matchAll(/^ {2}verbatim propose (.*)/gm)];
+  const proposals = [...stdout.matchAll(/^ {2}verbatim consortium propose (.*)/gm)];
   t.equal(proposals.length, 2);
   for (const [, args] of proposals) await apply(args!.split(' '));
   t.match(await alpha.run(['network', 'limit', '0.08']), { code: 0, stdout: 'at most 0.08 GB' });

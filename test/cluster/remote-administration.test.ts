@@ -57,7 +57,7 @@ t.test(title, async (t: Test) => {
   };
   const prepared = await run(`network add ${addresses(5)}`);
   t.match(prepared, { code: 1, stdout: /Orderer 5 .*not changed/ });
-  t.match(prepared.stdout, `verbatim start --home ${ordererHome(home, 5)}`);
+  t.match(prepared.stdout, `verbatim server start --home ${ordererHome(home, 5)}`);
   t.match(prepared.stdout, `verbatim network address 5 ${addresses(5)} --home `);
   t.match(await run(`network address 5 ${addresses(5)}`), { code: 0 });
   start(5);

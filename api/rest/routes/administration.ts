@@ -120,7 +120,8 @@ export async function administrationRoutes(app: App): Promise<void> {
   app.post('/restart/questions', {
     schema: {
       operationId: 'askRestartQuestion',
-      summary: 'For the keys of other orderers: a step of `verbatim restart` that changes nothing',
+      summary:
+        'For the keys of other orderers: a step of `verbatim consortium restart` that changes nothing',
       body: bodyOf({ [octetStreamType]: binary }),
       response: returnsJson('RestartAnswer'),
     },

@@ -104,11 +104,11 @@ function describeObstacle(obstacle: Obstacle, limit: Limit): string {
     case 'pruning-forbidden':
       return `forbids pruning: raise the limit, or run ${limitCommandFor(limit.bytes)}, which allows it for good`;
     case 'damaged-block':
-      return 'deletes nothing until a damaged block is repaired from another orderer: run `verbatim scrub`';
+      return 'deletes nothing until a damaged block is repaired from another orderer: run `verbatim server scrub`';
     case 'channel-stopped':
       return 'deletes nothing while it is not running: see the log of the orderer for the cause';
     case 'pruning-failed':
-      return `has failed to delete blocks (${withoutStop(obstacle.why)}): start the orderers that are down, and run \`verbatim scrub\``;
+      return `has failed to delete blocks (${withoutStop(obstacle.why)}): start the orderers that are down, and run \`verbatim server scrub\``;
     default:
       return obstacle satisfies never;
   }

@@ -105,7 +105,8 @@ export function createParticipation<Channel extends JoinedChannel>(
 
   function requireOwner(): void {
     if (readFirstConfig()?.consortium === undefined) return;
-    const why = 'the members of a consortium decide that, with `verbatim propose channel`';
+    const why =
+      'the members of a consortium decide that, with `verbatim consortium propose channel`';
     throw new ParticipationError('invalid', why);
   }
 

@@ -296,7 +296,7 @@ t.test('fault model: a counter that a restart has put in force keeps its entry',
   };
   const second = await createCounter(2);
   t.same((await replace(2, second)).faultModel?.counters, listed.with(1, second));
-  await t.rejects(replace(3, listed[2]!), { message: /verbatim counter renew/ });
+  await t.rejects(replace(3, listed[2]!), { message: /verbatim server counter renew/ });
 });
 
 t.test('add: a 65th orderer is refused, for Fabric and for REST', async (t) => {
