@@ -318,3 +318,22 @@ t.test('format 20 (first commit 27b97627): a stored position continues its log',
   await file.close();
   t.same(submitted, [{ bytes: Buffer.from('{"event":"logout"}'), number: 3, fileIndex: 1 }]);
 });
+
+t.test('format 22 (first commit 4f6dac12): a stored position notices a late line', async (t) => {
+  const folder = await makeTempFolder(t);
+  const [path, positionFile] = [join(folder, 'app.log'), join(folder, 'app.position')];
+  fs.writeFileSync(path, 'b\n');
+  fs.writeFileSync(`${path}.1`, 'a\nlate\n');
+  const vector = fs.readFileSync(join(root, 'test/vectors/released/followed-log-22.json'), 'utf8');
+  const inode = String(fs.statSync(`${path}.1`, { bigint: true }).ino);
+  fs.writeFileSync(positionFile, vector.replace(JSON.parse(vector).left.inode, inode));
+  const losses: string[] = [];
+  const position = readPosition(positionFile, 'app')!;
+  const file = new FollowedFile(path, position, {
+    store: async () => {},
+    onLoss: (loss) => losses.push(loss),
+  });
+  await file.advance(async () => undefined);
+  await file.close();
+  t.match([position.block, losses], [/^2@/, [/from byte 2 on/]]);
+});

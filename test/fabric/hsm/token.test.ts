@@ -1,7 +1,9 @@
 /** The token with its process, on SoftHSM. */
 import { createHash, createPublicKey, verify } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { beginPinAttempt } from '../../../fabric/hsm/refused-pin.ts';
 import type { TokenSettings } from '../../../fabric/hsm/sessions.ts';
 import { Token } from '../../../fabric/hsm/token.ts';
 import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
@@ -185,4 +187,11 @@ t.test('token: finds a key that is newer than its library', { skip: skipReason()
     return token.problemOf(renewed.signer.publicKeyPem) === undefined;
   });
   t.strictSame([failures, await sign(5)], [0, 5]);
+});
+
+t.test('format 23 (first commit 23d1ef6d): a recorded refusal holds for its attempt', async (t) => {
+  const folder = await makeTempFolder(t);
+  writeFileSync(join(folder, 'refused-pin-attempt'), '2\n');
+  await t.rejects(beginPinAttempt(folder, 2), { message: /PinAttempt to 3/ });
+  await t.resolves(beginPinAttempt(folder, 3));
 });
