@@ -42,7 +42,7 @@ export async function pollUntil(
   timeoutMs: number,
   signal?: CancelSignal,
 ): Promise<boolean> {
-  for (let waitedMs = 0; !isDone(); ) {
+  for (let waitedMs = 0; !isDone();) {
     if (signal?.aborted || waitedMs >= timeoutMs) return false;
     const pauseMs = Math.min(waitedMs + 2, pollIntervalMsMax);
     await sleep(pauseMs, signal);

@@ -93,7 +93,7 @@ async function sendRequests(network: Network, id: number, run: Run, timing: Timi
   const requests: Request[] = [];
   try {
     showProgress(`Warming up for ${timing.warmupSeconds} s …`);
-    for (const end = nowMicros() + 1e6 * timing.warmupSeconds; nowMicros() < end; ) await send();
+    for (const end = nowMicros() + 1e6 * timing.warmupSeconds; nowMicros() < end;) await send();
     showProgress(`Measuring for ${timing.seconds} s …`);
     await sleep(pauseMs);
     const end = nowMicros() + 1e6 * timing.seconds;

@@ -76,8 +76,7 @@ const longPollSeconds = 15;
 
 /** `end`: the orderer says that the first block of the range comes after its last one. */
 type Answer<Item> =
-  | { readonly feed: EventFeed; readonly header: HeaderJson; readonly item: Item }
-  | 'end';
+  { readonly feed: EventFeed; readonly header: HeaderJson; readonly item: Item } | 'end';
 
 /** The state of the question for one block. */
 type Wait = {

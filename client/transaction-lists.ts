@@ -157,7 +157,7 @@ async function* findRuns(
   const step = stepOf(query);
   const isFiltered = query.creator !== undefined || (query.type ?? 'MESSAGE') !== 'MESSAGE';
   if (!isFiltered) return yield { first, last };
-  for (let from = first; step * (last - from) >= 0; ) {
+  for (let from = first; step * (last - from) >= 0;) {
     const { runs, end } = await searchBlocks(reader, query, { first: from, last });
     yield* runs;
     from = end + step;
@@ -217,7 +217,7 @@ async function* readRun(
   { first, last }: Run,
 ): AsyncGenerator<ProvedBlock> {
   const step = stepOf(query);
-  for (let next = first, count = 1; step * (last - next) >= 0; ) {
+  for (let next = first, count = 1; step * (last - next) >= 0;) {
     count = Math.min(count, blocksPerRequestMax, step * (last - next) + 1);
     const [from, countMax] = [step > 0 ? next : next - count + 1, count];
     const blocks = await reader

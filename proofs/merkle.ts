@@ -37,7 +37,7 @@ export function rootOfHashes(sha256: Sha256, hashes: Uint8Array): Uint8Array {
 /** The subtrees whose roots prove the leaf at `index` in a tree of this size, from the leaf upwards. */
 export function siblingsOf(index: number, size: number): Range[] {
   const siblings: Range[] = [];
-  for (let start = 0, end = size; end - start > 1; ) {
+  for (let start = 0, end = size; end - start > 1;) {
     const middle = start + leftHalfOf(end - start);
     siblings.unshift(index < middle ? { start: middle, end } : { start, end: middle });
     if (index < middle) end = middle;

@@ -15,7 +15,7 @@ export async function readConfigBlocksBelow(
   number: BlockNumber,
 ): Promise<Uint8Array[] | Problem> {
   const configBlocks: Uint8Array[] = [];
-  for (let next = number - 1; next > 0; ) {
+  for (let next = number - 1; next > 0;) {
     const head = await blockCache.readHead(next);
     if (isProblem(head)) return head;
     if (head.lastConfig === 0) break;

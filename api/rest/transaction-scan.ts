@@ -103,7 +103,7 @@ export class TransactionScan {
     const { creator } = this.#options;
     if (creator === undefined) return from;
     let span = blocksPerLookUp;
-    for (let top = from; top >= last; ) {
+    for (let top = from; top >= last;) {
       if (this.#found === undefined || top <= this.#found.end) {
         const start = Math.max(last, top + 1 - span);
         const numbers = await port.ledger.findBlocksByCreator(

@@ -56,7 +56,7 @@ export async function renameDurably(from: string, to: string): Promise<void> {
 /** Makes a file or folder durable: its contents, its name, and the folders above it. */
 export async function makeDurable(path: string): Promise<void> {
   await syncTree(path);
-  for (let folder = resolve(path); folder !== dirname(folder); ) {
+  for (let folder = resolve(path); folder !== dirname(folder);) {
     folder = dirname(folder);
     await syncOwnEntry(folder);
   }

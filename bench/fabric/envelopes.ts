@@ -64,7 +64,7 @@ export class Envelopes {
   /** Signs the next `count` transactions, unless they are signed. Later ones are signed when taken. */
   presign(count: number): void {
     const lengths = this.#chunks.slice(this.#next.chunk).map(({ ends }) => ends.length);
-    for (let left = sum(lengths) - this.#next.index; left < count; ) {
+    for (let left = sum(lengths) - this.#next.index; left < count;) {
       const chunk = this.#createChunk(count - left);
       this.#chunks.push(chunk);
       left += chunk.ends.length;

@@ -96,7 +96,7 @@ async function watch(load: LoadProcesses, seconds: number, phase: string, pids: 
   let bytesMax = 0;
   const startMs = performance.now();
   const endMs = startMs + 1000 * seconds;
-  for (let lastMs = startMs; lastMs < endMs; ) {
+  for (let lastMs = startMs; lastMs < endMs;) {
     await sleep(Math.min(1000, endMs - lastMs));
     const taken = await load.take();
     results.add(taken);

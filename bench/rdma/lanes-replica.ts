@@ -137,7 +137,7 @@ class Replica implements Receiver {
   /** Takes all steps that are possible now. */
   turn(): void {
     if (!this.#isRunning) return;
-    for (let hasProgress = true; hasProgress; ) {
+    for (let hasProgress = true; hasProgress;) {
       hasProgress =
         this.#seal() || this.#propose() || this.#prepare() || this.#commit() || this.#decide();
     }

@@ -166,7 +166,7 @@ export class ArchiveReader {
   /** Fewer bytes at the end of the input. Memory is taken only for bytes that have arrived. */
   async #take(length: number): Promise<Buffer> {
     const parts: Buffer[] = [];
-    for (let missing = length; missing > 0; ) {
+    for (let missing = length; missing > 0;) {
       if (this.#rest.length === 0) {
         const next = await this.#chunks.next();
         if (next.done) break;

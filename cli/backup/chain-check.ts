@@ -84,7 +84,7 @@ function checkGenesis({ name, genesis }: ChannelEntry, bytes: Uint8Array): Genes
 /** The blocks of a pruned chain up to the oldest, by their numbers. They are verified together. */
 async function readKeptBlocks(oldest: number, read: () => Promise<Uint8Array>) {
   const kept = new Map<number, Uint8Array>();
-  for (let last = 0; last < oldest; ) {
+  for (let last = 0; last < oldest;) {
     const bytes = await read();
     const number = parseRawDataBlock(bytes)?.header.number ?? -1;
     if (number <= last || number > oldest) return `block ${oldest} is missing`;

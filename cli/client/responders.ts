@@ -36,7 +36,7 @@ export async function findResponders(
   const candidates: Candidate[] = [];
   let first: Candidate | undefined;
   let found: Candidate[] = [];
-  for (let next = urls; next.length > 0; ) {
+  for (let next = urls; next.length > 0;) {
     for (const url of next) asked.add(url);
     const answers = await Promise.all(
       [...new Set(next)].map((url) => identify(url, config, timeoutMs).catch(() => [])),

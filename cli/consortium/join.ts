@@ -217,7 +217,7 @@ async function waitForCopies(
 ): Promise<void> {
   for (const [position, name] of channelNames(configs).entries()) {
     const urls = others.map((url) => channelUrl(url, name));
-    for (let begin = 0; begin === 0 || performance.now() - begin > keepsUpMs; ) {
+    for (let begin = 0; begin === 0 || performance.now() - begin > keepsUpMs;) {
       const target = await fetchHeightAt(urls, configs[position]!);
       begin = performance.now();
       await waitForOwnState(own, name, {

@@ -88,7 +88,7 @@ async function copyFromPeer(
   height: number,
 ): Promise<void> {
   const progress = new Progress(Number.POSITIVE_INFINITY);
-  for (let next = Math.min(height, peerHeight) - 1; next < peerHeight; ) {
+  for (let next = Math.min(height, peerHeight) - 1; next < peerHeight;) {
     try {
       const blocks = await readPeerBlocks(chain, next);
       // A peer that joined by a snapshot has no earlier blocks.

@@ -85,7 +85,7 @@ async function waitForCopy<Orderer extends { readonly member: unknown }>(
   await waitForHeight(1);
   // The first comparison comes early, because an orderer with another chain would never reach the height of the members.
   await requireSameChain(false);
-  for (let begin = 0; begin === 0 || performance.now() - begin > keepsUpMs; ) {
+  for (let begin = 0; begin === 0 || performance.now() - begin > keepsUpMs;) {
     // A member that hangs can delay the answer, which must not count against the new orderer.
     const height = await channel.fetchHeight();
     begin = performance.now();

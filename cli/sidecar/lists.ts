@@ -38,7 +38,7 @@ async function pageOf(items: AsyncIterable<Item>, path: string, query: Page) {
 
 /** Yields the matches of a block from an index on. */
 async function* scanBlock(scan: TransactionScan, block: ParsedBlock, first: number) {
-  for (let next = first; next >= 0 && next < block.envelopes.length; ) {
+  for (let next = first; next >= 0 && next < block.envelopes.length;) {
     const slice = await scan.nextSlice(block, next, Infinity);
     yield* slice.matches;
     next = slice.next;

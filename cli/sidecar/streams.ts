@@ -56,7 +56,7 @@ const streamHandler =
       let [next, index] = [from, firstIndex];
       let [inTime, reason] = [yield retryText, 'slow'];
       try {
-        for (let reading = blocks.next(); inTime; ) {
+        for (let reading = blocks.next(); inTime;) {
           const result = await within(server.api.limits.heartbeatIntervalMs, reading);
           if (result?.done) {
             // An EventSource reconnects after the end. With a position, that request gets 204.

@@ -148,7 +148,7 @@ export async function* readConfigBlocks(
   last: number,
   signal: AbortSignal,
 ) {
-  for (let reached = after; reached < last; ) {
+  for (let reached = after; reached < last;) {
     const page = await source.configs?.(reached, signal);
     if (page?.length === 0) throw new VerificationError(`config block ${last} is missing`);
     for await (const bytes of page ?? searchBackwards(source, reached, last, signal)) {
@@ -179,7 +179,7 @@ async function* searchBackwards(
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
   const numbers: number[] = [];
-  for (let number = last; number > after; ) {
+  for (let number = last; number > after;) {
     if (numbers.push(number) > backwardStepsMax)
       throw new VerificationError(
         `the orderer names more than ${backwardStepsMax} config blocks, and does not list them`,

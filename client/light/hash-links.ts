@@ -75,7 +75,7 @@ export class HashLinks {
   ) {
     const headers: (BlockHeader | undefined)[] = [];
     const count = last + 1 - first;
-    for (let length = -1; length < headers.length && headers.length < count; ) {
+    for (let length = -1; length < headers.length && headers.length < count;) {
       signal.throwIfAborted();
       length = headers.length;
       // Copies, because a view would keep its whole block in memory.

@@ -32,7 +32,7 @@ export class OperatorLink {
     options: FollowerOptions,
     work: (link: OperatorLink) => Promise<T>,
   ): Promise<T> {
-    for (let next = options; ; ) {
+    for (let next = options; ;) {
       const link = new OperatorLink(await Follower.open(next));
       try {
         const reopening = await link.#start();

@@ -210,7 +210,7 @@ export class CoordinationClient {
   /** The sessions of all gateways. */
   async sessions(): Promise<SessionInfo[]> {
     const sessions: SessionInfo[] = [];
-    for (let count = -1; count < sessions.length; ) {
+    for (let count = -1; count < sessions.length;) {
       count = sessions.length;
       const body = new JuteWriter().long(sessions.at(-1)?.id ?? 0);
       const reply = await this.#session.request({ opcode: opcodes.getSessions, body });

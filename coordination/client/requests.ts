@@ -158,7 +158,7 @@ export async function* childPages(
   path: string,
   pageSize: number,
 ): AsyncGenerator<string[], void, void> {
-  for (let after = '', hasMore = true; hasMore; ) {
+  for (let after = '', hasMore = true; hasMore;) {
     const body = beginWithPath(path)
       .text(after)
       .int(Math.min(pageSize, 2 ** 30));

@@ -42,7 +42,7 @@ export async function* watch(
     path,
     signal,
   )) {
-    for (let isNewest = false; !isNewest; ) {
+    for (let isNewest = false; !isNewest;) {
       const body = beginWithPath(path).bool(recursive).long(next.zxid).int(next.index);
       const request = session.request({ opcode: opcodes.getChanges, path, body });
       const reply = await abortable(request.catch(ignoring('throttled')), signal);

@@ -102,7 +102,7 @@ class ItemSplitter {
     const items: Uint8Array[] = [];
     const bytes = this.#head.length === 0 ? chunk : Buffer.concat([this.#head, chunk]);
     this.#head = empty;
-    for (const cursor = { at: 0 }; cursor.at < bytes.length; ) {
+    for (const cursor = { at: 0 }; cursor.at < bytes.length;) {
       if (this.#item === undefined) {
         const start = cursor.at;
         const length = readVarint(bytes, cursor);

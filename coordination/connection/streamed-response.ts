@@ -42,7 +42,7 @@ export class StreamedResponse {
   }
 
   #readBody(bytes: Buffer, start: number): StreamState {
-    for (let at = start; at < bytes.length; ) {
+    for (let at = start; at < bytes.length;) {
       if (this.#remaining > 0) {
         const end = Math.min(bytes.length, at + this.#remaining);
         this.#remaining -= end - at;

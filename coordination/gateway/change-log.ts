@@ -92,7 +92,7 @@ export class ChangeLog {
   /** Of the first change that is not before this position. */
   #indexOf(from: Position): number {
     let start = this.#first;
-    for (let end = this.#entries.length; start < end; ) {
+    for (let end = this.#entries.length; start < end;) {
       const middle = (start + end) >>> 1;
       const { zxid, index } = this.#entries[middle]!;
       if (zxid === from.zxid ? index < from.index : zxid < from.zxid) start = middle + 1;

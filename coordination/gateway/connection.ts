@@ -98,7 +98,7 @@ export class Connection implements QueueOwner {
     this.#turn = turn;
     if (this.timeoutMs === 0) this.#readHandshake();
     // The kernel may take all replies at once, which ends the congestion.
-    for (let isAgain = this.session !== 0; isAgain && !this.isClosed; ) {
+    for (let isAgain = this.session !== 0; isAgain && !this.isClosed;) {
       this.#readRequests(turn.startedAtMs);
       const { isCongested } = socket;
       this.#flush();

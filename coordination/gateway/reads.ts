@@ -91,7 +91,7 @@ const getChildrenPage: Read = (context, request, reply) => {
   if (countMax < 1) return codes.badArguments;
   const names = childNames(context.state.tree, node);
   let start = 0;
-  for (let end = names.length; start < end; ) {
+  for (let end = names.length; start < end;) {
     const middle = (start + end) >>> 1;
     if (names[middle]! <= after) start = middle + 1;
     else end = middle;

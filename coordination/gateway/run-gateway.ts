@@ -10,7 +10,7 @@ export async function runGateway(
   stopped: Promise<unknown>,
   onChange: (gateway: Gateway | undefined) => void,
 ): Promise<void> {
-  for (let next = options; ; ) {
+  for (let next = options; ;) {
     const gateway = await Gateway.start(next);
     const listen = { host: next.listen.host, port: gateway.port };
     onChange(gateway);

@@ -6,7 +6,7 @@ import type { SourceNode } from './source-tree.ts';
 /** `previous`: the checksum of the bytes before these. */
 export function adler32(bytes: Uint8Array, previous = 1): number {
   let [a, b] = [previous % 65_536, Math.floor(previous / 65_536)];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     // Both sums stay below 2³¹ for 3,800 bytes.
     for (const end = Math.min(bytes.length, at + 3_800); at < end; at++) {
       a += bytes[at]!;

@@ -41,7 +41,7 @@ export function* readLog(file: LogFile): Generator<LogItem> {
   const header = file.read(0, logHeaderBytes);
   if (header.length === logHeaderBytes && ![logMagic, 0].includes(header.readUInt32BE(0)))
     yield { kind: 'damage', at: 0 };
-  for (let at = logHeaderBytes; ; ) {
+  for (let at = logHeaderBytes; ;) {
     const content = scanner.recordAt(at);
     if (typeof content === 'object') {
       yield { kind: 'record', at, content };
@@ -104,7 +104,7 @@ class Scanner {
 
   /** The offset of the next byte that is not zero, or the length of the file. */
   skipZeros(from: number): number {
-    for (let at = from; ; ) {
+    for (let at = from; ;) {
       const bytes = this.#read(at, zeros.length, true);
       if (bytes.length === 0) return this.#file.length;
       if (!bytes.equals(zeros)) {

@@ -120,7 +120,7 @@ export const isSnappy = (bytes: Buffer): boolean =>
 export function uncompressSnappy(stream: Buffer, bytesMax: number): Buffer {
   const blocks: Buffer[] = [];
   let room = bytesMax;
-  for (let at = snappyHeaderBytes; at < stream.length; ) {
+  for (let at = snappyHeaderBytes; at < stream.length;) {
     const end = at + 4 + stream.readUInt32BE(at);
     if (end > stream.length) throw new Error('a block of Snappy is incomplete');
     const block = uncompressBlock(stream.subarray(at + 4, end), room);

@@ -55,7 +55,7 @@ export class WriteMark {
   }
 
   async #renameUntilCurrent(): Promise<void> {
-    for (let named = 0; named !== this.#writes; ) {
+    for (let named = 0; named !== this.#writes;) {
       await sleep(delayMs);
       named = this.#writes;
       const path = `${this.#pathStart}${named}`;

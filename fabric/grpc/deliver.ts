@@ -63,7 +63,7 @@ async function serveRequests(
   call: DeliverCall,
   certificateHash: Uint8Array | undefined,
 ): Promise<void> {
-  for (let status: Status = 200; status === 200; ) {
+  for (let status: Status = 200; status === 200;) {
     const request = await call.nextRequest();
     if (request === undefined) break;
     if (request.length > requestBytesMax) {

@@ -104,8 +104,7 @@ export type ConfigRejection = {
 };
 
 export type ConfigVerdict =
-  | { readonly kind: 'update'; readonly config: NextConfig }
-  | ConfigRejection;
+  { readonly kind: 'update'; readonly config: NextConfig } | ConfigRejection;
 
 export function rejection(code: ConfigRejection['code'], why: string): ConfigRejection {
   return { kind: 'rejected', code, why };

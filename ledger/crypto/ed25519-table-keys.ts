@@ -75,7 +75,7 @@ export class Ed25519TableKeys {
     signatures: readonly Uint8Array[],
   ): Uint8Array {
     const validity = new Uint8Array(keys.length);
-    for (let next = 0; next < keys.length; ) {
+    for (let next = 0; next < keys.length;) {
       const rows: number[] = [];
       const parts: Uint8Array[] = [];
       for (; next < keys.length && rows.length < rowsMax; next++) {

@@ -120,7 +120,7 @@ const escapes = new Map([
 /** Valid UTF-8 stays readable; control characters and other bytes are escaped. */
 function escapeBytes(bytes: Uint8Array): string {
   const parts: string[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const [text, length] = decodeCharacter(bytes, at);
     const code = text?.codePointAt(0) ?? (bytes[at] as number);
     const hex = code.toString(16);

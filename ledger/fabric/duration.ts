@@ -37,7 +37,7 @@ export function readDuration(text: string): bigint {
   const invalid = () => new ConfigError(`time: invalid duration ${quote(text)}`);
   if (rest === '') throw invalid();
   let total = 0n;
-  for (let at = 0; at < rest.length; ) {
+  for (let at = 0; at < rest.length;) {
     const part = /^([0-9]*)(?:\.([0-9]*))?([^.0-9]*)/.exec(rest.slice(at)) as RegExpExecArray;
     const [whole, integer = '', fraction = '', unitName = ''] = part;
     if (integer === '' && fraction === '') throw invalid();

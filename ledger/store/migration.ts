@@ -92,7 +92,7 @@ async function writeSegments(
   let first = Math.min(height, (await BlockFiles.open(folder)).segmentStarts[0] ?? height);
   while (first > 0) {
     const entries: Entry[] = [];
-    for (let bytes = 0; first > 0 && bytes < Math.min(segmentBytes, writeBytesMax); ) {
+    for (let bytes = 0; first > 0 && bytes < Math.min(segmentBytes, writeBytesMax);) {
       const to = first;
       first = Math.max(0, to - blocksPerRead);
       for (const entry of (await database.entries(first, to)).toReversed()) {

@@ -62,7 +62,7 @@ export class RecordDatabase {
   async check(): Promise<void> {
     await this.#database.readFilesAgain();
     await this.#change(() => this.#requireOwnHead());
-    for (let from: string | undefined = ''; from !== undefined; ) {
+    for (let from: string | undefined = ''; from !== undefined;) {
       const found = await this.#database.range(from, afterAll, keysPerCheck);
       for (const [key, value] of found) parseValue(key, value);
       from = found.length < keysPerCheck ? undefined : `${found.at(-1)![0]}\0`;

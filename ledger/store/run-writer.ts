@@ -68,7 +68,7 @@ async function writePages(
     await file.write(first * pageBytes, bytes);
   };
   for await (const words of parts) {
-    for (let from = 0; from < words.length; ) {
+    for (let from = 0; from < words.length;) {
       const to = Math.min(words.length, from + buffer.length - bufferedWords);
       buffer.set(words.subarray(from, to), bufferedWords);
       bufferedWords += to - from;

@@ -51,7 +51,7 @@ export async function* scanFile(
       }
       return chunk.bytes.subarray(offset - chunk.offset);
     };
-    for (let offset = start; offset + entryHeaderBytes <= size; ) {
+    for (let offset = start; offset + entryHeaderBytes <= size;) {
       const rest = await read(offset, entryHeaderBytes);
       const header = parseHeader(marker, rest);
       if (header !== undefined && offset + header.length <= size) {

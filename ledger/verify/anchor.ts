@@ -137,7 +137,7 @@ export function findAbandonable(configs: readonly VerifiedConfig[], row: number)
 /** The row of the config under which this block is signed. */
 export function findConfigRow(configs: readonly ChannelConfig[], block: number): number {
   let row = 0;
-  for (let end = configs.length; end - row > 1; ) {
+  for (let end = configs.length; end - row > 1;) {
     const middle = (row + end) >>> 1;
     if (configs[middle]!.block < block) row = middle;
     else end = middle;

@@ -27,7 +27,7 @@ export function horizonOf(
   configs: Configs,
 ): BlockNumber | undefined {
   let horizon = Math.max(0, number - inForce.settings.window);
-  for (let config = inForce; config.block > horizon; ) {
+  for (let config = inForce; config.block > horizon;) {
     // Without `hardened`, each epoch moves the horizon to its own beginning.
     if (!config.settings.hardened) return config.block;
     const previous = configs.at(config.block);

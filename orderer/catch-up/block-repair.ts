@@ -205,7 +205,7 @@ const nextByChain = new WeakMap<PublicChain, BlockNumber>();
  */
 export async function repairFrom(context: RepairContext, chain: PublicChain): Promise<void> {
   const { configs } = context;
-  for (let refusals = 0; refusals < refusalsPerCall; ) {
+  for (let refusals = 0; refusals < refusalsPerCall;) {
     const range = findDamagedRange(
       context,
       configs.unreadableBlocks[0] ?? nextByChain.get(chain) ?? 0,
@@ -217,7 +217,7 @@ export async function repairFrom(context: RepairContext, chain: PublicChain): Pr
       chain.blocks(first, count, 2 * blockBytesLimit).catch(() => []);
     await restoreAll(context, from, await read(from, to - from));
     // If the chain has pruned that block, a later one of the same epoch proves that it has no config.
-    for (let last = configs.unreadableBlocks.at(-1)!; configs.unreadableBlocks.includes(from); ) {
+    for (let last = configs.unreadableBlocks.at(-1)!; configs.unreadableBlocks.includes(from);) {
       const blocks = last > from ? await read(last, 1) : [];
       const lastConfig = blocks[0] && lastConfigOf(blocks[0]);
       if (lastConfig === undefined) throw new Error(`it has no copy of block ${from}`);

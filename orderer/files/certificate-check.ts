@@ -117,7 +117,7 @@ function findPath(chain: Chain, trusted: readonly X509Certificate[]): Chain {
       .filter((other) => !path.includes(other) && isIssuer(other, certificate))
       // A renewed CA may be listed beside its expired predecessor.
       .sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo))[0];
-  for (let top = chain[0]; !isTrusted(top, trusted) && !isSelfSigned(top); ) {
+  for (let top = chain[0]; !isTrusted(top, trusted) && !isSelfSigned(top);) {
     const issuer = findIssuer(trusted, top) ?? findIssuer(chain, top);
     if (issuer === undefined) break;
     path.push(issuer);

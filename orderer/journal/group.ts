@@ -244,7 +244,7 @@ export class Group {
   }
 
   #write(bytes: Uint8Array, expected?: Stamp): void {
-    for (let rest = bytes; rest.length > 0; ) {
+    for (let rest = bytes; rest.length > 0;) {
       const index = Math.floor(this.#offset / chunkBytes);
       if (index === this.#chunks.length) this.#chunks.push(this.#arena.acquire());
       const chunk = this.#chunks[index]!.bytes;
@@ -277,7 +277,7 @@ export const referenceCopyIntoSectors: NativeStorage['copyIntoSectors'] = (
   stampSize,
 ) => {
   let copied = 0;
-  for (let at = offset; copied < bytes.length && at < sectors.length; ) {
+  for (let at = offset; copied < bytes.length && at < sectors.length;) {
     if (at % sectorSize === 0) at += stampSize;
     const count = Math.min(bytes.length - copied, sectorSize - (at % sectorSize));
     sectors.set(bytes.subarray(copied, copied + count), at);

@@ -117,7 +117,7 @@ export function replayGroup(
   }
   const records = group.subarray(recordsOffset, recordsOffset + bytes);
   const view = new DataView(records.buffer, records.byteOffset, records.length);
-  for (let at = 0; at < bytes; ) {
+  for (let at = 0; at < bytes;) {
     const end = at + recordHeaderBytes + view.getUint32(at + 1, true);
     if (end > bytes) throw new Error('the journal contains a group with invalid records');
     visit({

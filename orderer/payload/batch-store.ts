@@ -19,14 +19,7 @@ import type { Batch } from './batch.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 
 export type BatchState =
-  | 'unsigned'
-  | 'held'
-  | 'verifying'
-  | 'valid'
-  | 'ready'
-  | 'ordered'
-  | 'settled'
-  | 'obsolete';
+  'unsigned' | 'held' | 'verifying' | 'valid' | 'ready' | 'ordered' | 'settled' | 'obsolete';
 
 export type StoredBatch = {
   readonly batch: Batch;

@@ -43,7 +43,7 @@ async function readBundles(
   onBundles: (number: BlockNumber, bundles: Bundles) => void,
 ): Promise<number> {
   let next = from;
-  for (const { height } = store; next < height; ) {
+  for (const { height } = store; next < height;) {
     const blocks = await store.blocks(next, blocksPerRead, bytesPerRead);
     for (const [index, block] of blocks.entries()) onBundles(next + index, bundlesIn(block));
     // A damaged block is passed over.

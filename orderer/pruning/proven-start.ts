@@ -126,7 +126,7 @@ export async function proveStart(
   if (mayLackSummary && isConfirmed) return undefined;
   // A liar must not leave this orderer without the start of the Merkle tree.
   if (!mayLackSummary && !isConfirmed) return 'it has given no valid summary of the pruned blocks';
-  for (let { head } = start, count = 0; head.height < settled; ) {
+  for (let { head } = start, count = 0; head.height < settled;) {
     const wanted = Math.min(settled - head.height, blocksPerRequestMax);
     const blocks = await source.blocks(head.height, wanted, responseBytesMax);
     if (blocks.length === 0) return `block ${head.height} is missing or pruned`;

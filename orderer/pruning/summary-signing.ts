@@ -33,8 +33,7 @@ type Task =
   | ({ readonly kind: 'certificate' } & SummaryCertificate);
 
 export type SummaryMessage =
-  | Task
-  | { readonly kind: 'signature'; readonly height: number; readonly signature: Uint8Array };
+  Task | { readonly kind: 'signature'; readonly height: number; readonly signature: Uint8Array };
 
 const kinds = [undefined, 'request', 'signature', 'certificate'] as const;
 

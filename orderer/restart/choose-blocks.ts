@@ -88,7 +88,7 @@ export function chooseBlocks(
       blocks: blocks.slice(kept.length).map(({ bytes }) => bytes),
     });
   const mayLose = ({ report }: Vote): boolean => isLossAccepted(accepted, report.id);
-  for (let agreeing = reports; ; ) {
+  for (let agreeing = reports; ;) {
     const open = agreeing.filter(({ blocks }) => blocks.length > kept.length);
     const votes = open.flatMap((report) => votesOf.get(report)![kept.length] ?? []);
     const highest = Math.max(...votes.map(({ weight }) => weight));

@@ -32,7 +32,7 @@ export async function scrubChannel(
   let [blocks, damaged] = [0, 0];
   let hasDamagedBlocks = false;
   let waitMs = timeoutMs;
-  for (let step = 0, end = 1; step < end; ) {
+  for (let step = 0, end = 1; step < end;) {
     const first = await complete(take, step);
     const last = await awaitRepairs(() => complete(take, step), first, onMessage, waitMs);
     // Blocks that are ordered meanwhile are left out, or the check of a busy channel might never end.

@@ -65,7 +65,7 @@ export class StartFetch {
   async #search(attempt: number): Promise<TreeState | undefined> {
     const { keeper, services } = this.#parts;
     const tried = new Set<number>();
-    for (let height = keeper.earliestStart; ; ) {
+    for (let height = keeper.earliestStart; ;) {
       const start = await this.#ask(height, attempt);
       if (start !== undefined) return start;
       const next = this.#listUsable().find(

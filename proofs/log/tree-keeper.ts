@@ -281,7 +281,7 @@ export class TreeKeeper {
   /** Views of the next blocks, as far as they are in memory. Copies would cost more than their hashes. */
   #peekBlocks(from: BlockNumber, countMax: number): Uint8Array[] {
     const blocks: Uint8Array[] = [];
-    for (let bytes = 0; blocks.length < countMax && bytes < step.bytes; ) {
+    for (let bytes = 0; blocks.length < countMax && bytes < step.bytes;) {
       const block = this.#services.store.peekBlock(from + blocks.length);
       if (block === undefined) break;
       blocks.push(block);

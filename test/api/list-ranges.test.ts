@@ -14,7 +14,7 @@ const at = (seconds: number): string =>
 /** Follows `Link`, and returns the data or the number of each item, and the code of a final problem. */
 async function readList({ app }: TestApi, first: string): Promise<string> {
   const items: string[] = [];
-  for (let url: string | undefined = first; url !== undefined; ) {
+  for (let url: string | undefined = first; url !== undefined;) {
     const response: Awaited<ReturnType<typeof app.inject>> = await app.inject(url);
     if (response.statusCode !== 200) return [...items, response.json().code].join(' ');
     for (const { data, number } of response.json()) items.push(number ?? data ?? 'config');

@@ -24,7 +24,7 @@ const fingerprintOf = ({ signer }: Writer): string =>
 /** Follows `Link`; returns the data of the transactions of each page. */
 async function readPages({ app }: TestApi, first: string): Promise<unknown[][]> {
   const pages: unknown[][] = [];
-  for (let url: string | undefined = first; url !== undefined; ) {
+  for (let url: string | undefined = first; url !== undefined;) {
     const response: Awaited<ReturnType<typeof app.inject>> = await app.inject(url);
     pages.push(response.json<{ data: unknown }[]>().map(({ data }) => data));
     url = /^<(.*)>; rel="next"$/.exec(String(response.headers['link']))?.[1];

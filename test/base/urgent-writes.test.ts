@@ -101,7 +101,7 @@ t.test('write thread: a write that outlasts the wait is completed later', async 
   const thread = nativeWriteThread()!;
   const large = new Uint8Array(8 << 20).fill(9);
   // Repeated in the rare case that the first write ends before the second begins.
-  for (let isBusy = false; !isBusy; ) {
+  for (let isBusy = false; !isBusy;) {
     const first = thread.write(descriptor, 0, large, 0);
     const second = thread.write(descriptor, 0, page, 0);
     isBusy = second === undefined;

@@ -122,7 +122,7 @@ t.test('coordination: clients get right answers while an orderer lies', async (t
   const chain = new Client({ orderers: [apiUrl(network, 2)] });
   const isForgery = (block: Uint8Array) => /OrdererMSP.{0,200}VZK1/s.test(toBlob(block));
   const blocks: Uint8Array[] = [];
-  for (const { height } = await chain.chain(); blocks.length < Number(height); )
+  for (const { height } = await chain.chain(); blocks.length < Number(height);)
     blocks.push(...(await chain.storedBlocks(blocks.length)));
   t.ok(blocks.some(isForgery), 'the chain has a bundle of the orderer');
   await clients[0]!.sync();

@@ -50,7 +50,7 @@ async function connectMany(
   count: number,
   message: (i: number) => Uint8Array,
 ): Promise<void> {
-  for (let connected = 0; connected < count; ) {
+  for (let connected = 0; connected < count;) {
     // More connections at a time would wait in the system's accept queue, which is not tested here.
     await recorder.until(() => connected - recorder.disconnects.length <= 64);
     const peer = recorder.device.connect(address);

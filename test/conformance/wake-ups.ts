@@ -124,7 +124,7 @@ export function wakeUpSuite(provider: string, makeAddress: () => string): void {
     for (let round = 1; round <= 2; round += 1) {
       for (const { device } of [before, after]) device.flush();
       await awaitEcho();
-      for (const waitedBefore = waitedMs(); waitedMs() === waitedBefore; ) await sleep(5);
+      for (const waitedBefore = waitedMs(); waitedMs() === waitedBefore;) await sleep(5);
       t.equal(owner.registers.length, round);
     }
   });

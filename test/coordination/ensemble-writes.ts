@@ -80,7 +80,7 @@ export async function readTree(port: number): Promise<Record<string, ReadNode>> 
   await client.request(opcodes.sync, jute().text('/'));
   const next = async (): Promise<JuteReader> => new JuteReader((await client.reply()).body);
   const nodes: Record<string, ReadNode> = {};
-  for (let paths = ['/']; paths.length > 0; ) {
+  for (let paths = ['/']; paths.length > 0;) {
     const batch = paths.splice(0, requestsAtOnce).filter((path) => path !== configPath);
     for (const path of batch) {
       client.send(opcodes.getData, jute().text(path).bool(false));

@@ -104,7 +104,7 @@ t.test(
     );
     const stream = Buffer.concat([encodeList(items), Uint8Array.of(0xff, 0xff, 0xff, 0x7f)]);
     const server = createServer((_request, response) => {
-      for (let at = 0; at < stream.length; ) {
+      for (let at = 0; at < stream.length;) {
         const end = at + 1 + random.below(5);
         response.write(stream.subarray(at, end));
         at = end;

@@ -34,7 +34,7 @@ t.test(
       .finish();
     const reader = new FrameReader();
     const read: unknown[] = [];
-    for (let at = 0; at < stream.length; ) {
+    for (let at = 0; at < stream.length;) {
       const end = at + 1 + random.below(random.pick([4, 9_000]));
       reader.push(Buffer.from(stream.subarray(at, end)));
       at = end;

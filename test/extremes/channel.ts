@@ -134,7 +134,7 @@ export class ExtremeChannel {
 
   /** It has this size, or a few bytes less where a length changes its own size. */
   #signWithSize(bytes: number): Uint8Array {
-    for (let dataBytes = bytes; ; ) {
+    for (let dataBytes = bytes; ;) {
       const envelope = this.#sign(dataBytes);
       if (envelope.length <= bytes) return envelope;
       dataBytes -= envelope.length - bytes;

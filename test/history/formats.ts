@@ -51,14 +51,14 @@ class Reader {
 
 export function splitList(list: Buffer): Buffer[] {
   const items: Buffer[] = [];
-  for (const reader = new Reader(list); !reader.isAtEnd; ) items.push(reader.bytes());
+  for (const reader = new Reader(list); !reader.isAtEnd;) items.push(reader.bytes());
   return items;
 }
 
 /** The values of all fields with this number. */
 function valuesOf(message: Buffer, number: number): (Buffer | number)[] {
   const values: (Buffer | number)[] = [];
-  for (const reader = new Reader(message); !reader.isAtEnd; ) {
+  for (const reader = new Reader(message); !reader.isAtEnd;) {
     const tag = reader.varint();
     const value = tag % 8 === 0 ? reader.varint() : reader.bytes();
     if (Math.floor(tag / 8) === number) values.push(value);

@@ -27,8 +27,7 @@ export type Call = {
 };
 
 export type Progress =
-  | { readonly kind: 'admitted' }
-  | { readonly kind: 'decided' | 'certified'; readonly place: Place };
+  { readonly kind: 'admitted' } | { readonly kind: 'decided' | 'certified'; readonly place: Place };
 
 /** `unknown`: no answer, or one that says nothing. `internal`: status 500. */
 export type NoAnswer = { readonly kind: 'unknown' | 'internal' };

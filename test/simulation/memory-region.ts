@@ -12,8 +12,7 @@ export type RingRecord =
   | { readonly lane: 'frame'; readonly kind: number; readonly bytes: Uint8Array }
   | ({ readonly lane: 'payload' } & PayloadRecord);
 export type ReceivedItem =
-  | RingRecord
-  | { readonly lane: 'register'; readonly register: number; readonly bytes: Uint8Array };
+  RingRecord | { readonly lane: 'register'; readonly register: number; readonly bytes: Uint8Array };
 
 type TimedWrite<T> = T & { readonly completeAtMs: number };
 

@@ -320,7 +320,7 @@ export class FakeChannel implements ChannelPort {
 
   async blocks(from: number, countMax: number, bytes: number): Promise<Uint8Array[]> {
     const blocks: Uint8Array[] = [];
-    for (let length = 0; blocks.length < countMax && length < bytes; ) {
+    for (let length = 0; blocks.length < countMax && length < bytes;) {
       const block = await this.block(from + blocks.length);
       if (!('bytes' in block)) break;
       blocks.push(block.bytes);

@@ -34,7 +34,7 @@ export function startFaultyProxy(from: string, to: string, faults: ConnectionFau
     source.on('error', end);
     source.on('close', end);
     source.on('data', (bytes: Buffer) => {
-      for (let at = 0; at < bytes.length && !faults.isBlackhole; ) {
+      for (let at = 0; at < bytes.length && !faults.isBlackhole;) {
         const length = 1 + Math.floor(Math.random() * faults.chunkBytesMax);
         destination.write(bytes.subarray(at, at + length));
         at += length;

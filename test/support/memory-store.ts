@@ -139,7 +139,7 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
     },
     async blocks(from, countMax, bytes) {
       const blocks: Uint8Array[] = [];
-      for (let length = 0; blocks.length < countMax && length < bytes; ) {
+      for (let length = 0; blocks.length < countMax && length < bytes;) {
         const found = await this.block(from + blocks.length);
         if (found.kind !== 'block') break;
         blocks.push(found.bytes);

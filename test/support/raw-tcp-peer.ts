@@ -124,7 +124,7 @@ export class RawPeer {
       if (this.#buffered.length < 4 + length) break;
       const record = this.#open(this.#buffered.subarray(4, 4 + length));
       this.#buffered = this.#buffered.subarray(4 + length);
-      for (let at = 0; at < record.length; ) {
+      for (let at = 0; at < record.length;) {
         const body = record.subarray(at + headBytes, at + headBytes + record.readUInt32LE(at + 4));
         const [key, offset, amount] = [8, 16, 24].map((i) => record.readBigUInt64LE(at + i));
         this.received.push({

@@ -158,7 +158,7 @@ async function readVerifiedConfigs(
     if (genesis?.kind !== 'verbatim') return [];
     if (!newestConfigs.has(channel)) newestConfigs.set(channel, genesis);
   }
-  for (const { lastConfigBlock } = channel.port.chain(); ; ) {
+  for (const { lastConfigBlock } = channel.port.chain(); ;) {
     let config = newestConfigs.get(channel)!;
     if (config.block >= lastConfigBlock) return configsUpTo(config);
     const page = await channel.port.configBlocks(config.block, pageBytes);

@@ -155,7 +155,7 @@ async function* streamStored(
 ): AsyncGenerator<Uint8Array, void, boolean> {
   const heights = heightWaiters.watch(heartbeatIntervalMs, signal);
   try {
-    for (let next = from; !signal.aborted; ) {
+    for (let next = from; !signal.aborted;) {
       const hasBlock = await heights.waitFor(next + 1);
       const blocks = hasBlock ? await port.ledger.blocks(next, 1000, partBytes) : [];
       if (hasBlock && blocks.length === 0) return;

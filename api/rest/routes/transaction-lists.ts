@@ -67,7 +67,7 @@ export async function transactionListRoutes(app: App): Promise<void> {
       const count = block.envelopes.length;
       const texts: string[] = [];
       let next = from;
-      for (let length = 0; next < count && texts.length < limit && length < pageLengthMax; ) {
+      for (let length = 0; next < count && texts.length < limit && length < pageLengthMax;) {
         const slice = await scan.nextSlice(block, next, limit - texts.length);
         for (const { text } of slice.matches) {
           texts.push(text);

@@ -110,7 +110,7 @@ export class FrameWriter {
 
   /** Adds one frame of each call at a time. */
   #addMessages(roomBytes: number): void {
-    for (let room = roomBytes; room > 0; ) {
+    for (let room = roomBytes; room > 0;) {
       const call = this.#nextCall();
       if (call === undefined) return;
       const bytesMax = Math.min(room, this.#frameBytesMax, this.#window, call.sendWindow);

@@ -93,7 +93,7 @@ export class FrameReader {
 
   /** Passes each complete frame to `onFrame`, until one is a fault. */
   read(bytes: Buffer, onFrame: OnFrame): Fault | undefined {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const from = at;
       let fault: Fault | undefined;
       if (this.#partial === undefined) {

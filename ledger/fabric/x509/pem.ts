@@ -14,7 +14,7 @@ const end = '\n-----END ';
 export function readPem(bytes: Uint8Array): PemBlock | undefined {
   const text = latin1.decode(bytes);
   // Each candidate is the last BEGIN before an END.
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const endAt = text.indexOf(end, from);
     if (endAt < 0) return undefined;
     const beginAt = text.slice(from, endAt).lastIndexOf(begin);

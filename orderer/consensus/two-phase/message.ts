@@ -44,12 +44,7 @@ export type LinkRequest = {
 export type LinkMessage = { readonly kind: 'link'; readonly link: Link };
 
 export type Message =
-  | ProposalMessage
-  | ReportMessage
-  | ProofMessage
-  | LinkRequest
-  | LinkMessage
-  | SharedMessage;
+  ProposalMessage | ReportMessage | ProofMessage | LinkRequest | LinkMessage | SharedMessage;
 
 /** A journal record. After a crash `restore` applies them in the order in which they were written. */
 export type CoreRecord =

@@ -19,9 +19,7 @@ export type RunRequest = {
 };
 
 export type ToThread =
-  | ToMirror
-  | { readonly kind: 'setup'; readonly setup: unknown }
-  | { readonly kind: 'close' };
+  ToMirror | { readonly kind: 'setup'; readonly setup: unknown } | { readonly kind: 'close' };
 
 export type ToMain =
   | ToProxy

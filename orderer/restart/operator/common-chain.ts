@@ -59,7 +59,7 @@ export class ChainWait {
     // Each stage counts anew, because a liar can make it slow, and a revocation discards the headers that were read.
     // Each member counts alone, because a liar could lower a sum by as much as the others add.
     const mostBlocks = new Map<string, number>();
-    for (let firstHeight: number | undefined; ; ) {
+    for (let firstHeight: number | undefined; ;) {
       const chain = this.#toChain(await this.#surveyor.survey());
       const { stage } = this.#surveyor.choice;
       for (const member of chain.members) {

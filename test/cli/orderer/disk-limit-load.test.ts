@@ -26,7 +26,7 @@ import { until } from '../../support/until.ts';
 /** Each transaction is decided before the next one is sent, so each has a block of its own. */
 async function write(base: string, bytes: number): Promise<void> {
   const body = 'x'.repeat(500_000);
-  for (let left = bytes; left > 0; ) {
+  for (let left = bytes; left > 0;) {
     const response = await fetch(`${base}/v1/transactions?wait=decided`, { method: 'POST', body });
     const text = await response.text();
     if (response.ok) left -= body.length;

@@ -171,7 +171,7 @@ async function* stream(
   { path, query, sleep }: ModelRequest,
   from: number,
 ): AsyncGenerator<StreamEvent> {
-  for (let [number, idleSeconds] = [from, 0]; number <= Number(query['until'] ?? Infinity); ) {
+  for (let [number, idleSeconds] = [from, 0]; number <= Number(query['until'] ?? Infinity);) {
     const chain = view.chain();
     if (number >= chain.blocks.length) {
       await sleep(1_000);

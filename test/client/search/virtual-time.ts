@@ -43,7 +43,7 @@ export class VirtualTime {
   async run<T>(call: Promise<T>, ms: number): Promise<PromiseSettledResult<T> | undefined> {
     let result: PromiseSettledResult<T> | undefined;
     void Promise.allSettled([call]).then(([settled]) => (result = settled));
-    for (const endMs = this.nowMs + ms; ; ) {
+    for (const endMs = this.nowMs + ms; ;) {
       await nextTurn();
       const [next] = [...this.#timers].sort((a, b) => a.atMs - b.atMs);
       if (result !== undefined || next === undefined || next.atMs > endMs) return result;

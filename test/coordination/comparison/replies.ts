@@ -65,7 +65,7 @@ function readBody(opcode: number, reader: JuteReader, sessions: SessionNumbers):
 
 function readParts(reader: JuteReader, sessions: SessionNumbers): unknown[] {
   const parts: unknown[] = [];
-  for (let isDone = false; !isDone && reader.isValid; ) {
+  for (let isDone = false; !isDone && reader.isValid;) {
     const opcode = reader.int();
     isDone = reader.bool();
     parts.push([opcode, reader.int(), ...(isDone ? [] : readBody(opcode, reader, sessions))]);

@@ -6,13 +6,7 @@ import { jute } from '../raw-client.ts';
 
 /** A number is an int, a string a text, and an array a list. */
 export type Field =
-  | number
-  | boolean
-  | string
-  | null
-  | { readonly long: number }
-  | AclEntry
-  | readonly Field[];
+  number | boolean | string | null | { readonly long: number } | AclEntry | readonly Field[];
 
 export type Request = { readonly opcode: number; readonly fields: readonly Field[] };
 

@@ -56,7 +56,7 @@ export class ServerSessions {
     for (const each of requests) client.send(each.opcode, bodyOf(each), fixedXids.get(each.opcode));
     client.socket.uncork();
     const frames: string[] = [];
-    for (let answered = 0; answered < requests.length; ) {
+    for (let answered = 0; answered < requests.length;) {
       const reply = await client.next().catch(() => undefined);
       if (reply === undefined) return [...frames, 'closed'];
       this.zxid = Math.max(this.zxid, reply.zxid);

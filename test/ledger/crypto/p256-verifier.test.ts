@@ -47,7 +47,7 @@ t.test(
     t.strictSame(expected, [true, false, false, false, false, true]);
     const verdicts = new Set<string>();
     let whileMaking = 0;
-    for (let after = 0; after < 5; ) {
+    for (let after = 0; after < 5;) {
       const together = verifier.verifyAll(
         cases.map(([{ key }]) => key),
         cases.map(([, signed]) => signed),

@@ -156,7 +156,7 @@ t.test('BFT: configs with which Fabric cannot continue are refused', async (t) =
 /** The fields of a message with numbers below 16. */
 function splitFields(message: Uint8Array): (readonly [number, Uint8Array])[] {
   const fields: (readonly [number, Uint8Array])[] = [];
-  for (let at = 0; at < message.length; ) {
+  for (let at = 0; at < message.length;) {
     const tag = message[at] as number;
     let end = at + 1;
     if ((tag & 7) === 2) end += 1 + (message[end] as number);

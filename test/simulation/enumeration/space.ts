@@ -40,7 +40,7 @@ export function oneOf<const T>(items: readonly T[]): Space<T> {
 /** The branches take turns. One that is exhausted leaves its turns to the others. */
 export function union<T>(branches: readonly Space<T>[]): Space<T> {
   const at = (number: number, seed: number): T => {
-    for (let rest = number, turns = 0; ; ) {
+    for (let rest = number, turns = 0; ;) {
       const open = branches.filter(({ size }) => size > turns);
       const commonTurns = Math.min(...open.map(({ size }) => size)) - turns;
       if (open.length === 0) throw new RangeError(`the space has no item ${number}`);
