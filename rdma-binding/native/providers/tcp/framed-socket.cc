@@ -134,9 +134,11 @@ void FramedSocket::seal() noexcept {
 /**
  * A vote overtakes payload only as long as that is not queued here or in the kernel. Eight records
  * would delay it by 0.3 s at 7 Mbit/s, and a single one would leave a fast connection idle between
- * two turns. So the queues follow the rate of the connection, as the kernel knows it.
+ * two turns. So the queues follow the rate of the connection, as the kernel knows it. Asking
+ * costs a system call, so it is done once for each queue's worth of bytes.
  */
 void FramedSocket::adaptQueue() noexcept {
+  sentSinceAdapting_ = 0;
   tcp_info info{};  // stays empty for the local socket of a TLS tunnel
   socklen_t size = sizeof info;
   ::getsockopt(socket_.get(), IPPROTO_TCP, TCP_INFO, &info, &size);
@@ -152,12 +154,15 @@ void FramedSocket::adaptQueue() noexcept {
 bool FramedSocket::send() noexcept {
   if (recordStart_ != 0) seal();
   const bool isLarge = outEnd_ > sealedRecordBytesMax / 2;
-  if (isLarge) adaptQueue();
+  if (isLarge && sentSinceAdapting_ >= queuedRecordsMax_ * sealedRecordBytesMax) adaptQueue();
   // Without MSG_EOR, the kernel would fill its last segment up to 64 KiB, whatever its limit is.
   const ssize_t count = ::send(socket_.get(), outBuffer_.data() + sent_, outEnd_ - sent_,
                                MSG_DONTWAIT | MSG_NOSIGNAL | (isLarge ? MSG_EOR : 0));
   // A broken connection is detected by `receive`.
-  if (count > 0) sent_ += static_cast<size_t>(count);
+  if (count > 0) {
+    sent_ += static_cast<size_t>(count);
+    sentSinceAdapting_ += static_cast<size_t>(count);
+  }
   if (sent_ < outEnd_) return false;
   sent_ = outEnd_ = 0;
   return true;

@@ -87,6 +87,7 @@ class FramedSocket {
 
   Buffer outBuffer_;
   size_t queuedRecordsMax_ = 0;  // in `outBuffer_`, and as many unsent ones in the kernel
+  size_t sentSinceAdapting_ = 0;
   size_t sent_ = 0;
   size_t outEnd_ = 0;
   size_t recordStart_ = 0;  // where the frames of the unfinished record begin; 0 if there is none
