@@ -24,7 +24,8 @@ t.test('HTTP server: both paths give one answer to an unusual head', async (t) =
     [{ type: 'Content-Type: text/plain; charset=utf-8' }, 202],
     [{ type: 'Content-Type: text/plain; x' }, 415],
     [{ type: 'Content-Type: text/plain ; a="' }, 415],
-    [{ length: 'Content-Length:\t2\t' }, 400],
+    // The parser of Node 20 refuses the tab.
+    [{ length: 'Content-Length:\t2\t' }, process.versions.node.startsWith('20.') ? 400 : 202],
     [{ length: 'Content-Length:  2  ' }, 202],
     [{ host: 'Host: a\r\nhOST: b' }, 400],
     [{ host: 'Host: a/b c' }, 400],

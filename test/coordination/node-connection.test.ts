@@ -103,10 +103,11 @@ t.test(
       Buffer.from(random.bytes(random.pick([0, 1, 128, 300]))),
     );
     const stream = Buffer.concat([encodeList(items), Uint8Array.of(0xff, 0xff, 0xff, 0x7f)]);
-    const server = createServer((_request, response) => {
+    const server = createServer(async (_request, response) => {
       for (let at = 0; at < stream.length;) {
         const end = at + 1 + random.below(5);
-        response.write(stream.subarray(at, end));
+        // Node joins the writes of one turn into one chunk.
+        await new Promise((resolve) => response.write(stream.subarray(at, end), resolve));
         at = end;
       }
     });

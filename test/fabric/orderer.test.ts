@@ -29,7 +29,10 @@ import { writeMspFolder } from './support/msp-folder.ts';
 const genesis = readFileSync(join(root, 'test/vectors/fabric/bft-nano/mychannel.block'));
 const organisation = new TestOrganisation('OrdererMSP', true);
 const orderer = organisation.identity('orderer', { units: ['orderer'] });
-const server = organisation.tlsAuthority.issue({ name: 'orderer', hosts: ['127.0.0.1'] });
+const server = organisation.tlsAuthority.issue({
+  name: 'orderer',
+  hosts: ['localhost', '127.0.0.1'],
+});
 
 /** Writes `orderer.yaml`, the MSP folder and the TLS files of an orderer. */
 async function prepare(t: Test, environment: Readonly<Record<string, string>> = {}) {
@@ -164,7 +167,10 @@ t.test('orderer: serves clients, administrators and monitoring until it is close
   });
 
   // Certificates are renewed without a restart, and without a signal.
-  const renewed = organisation.tlsAuthority.issue({ name: 'orderer', hosts: ['127.0.0.1'] });
+  const renewed = organisation.tlsAuthority.issue({
+    name: 'orderer',
+    hosts: ['localhost', '127.0.0.1'],
+  });
   writeFileSync(join(folder, 'tls/server.crt'), renewed.certificate);
   t.match(reload(), [/not belong/]);
   t.equal((await askAdmin('GET', '/participation/v1/channels', { tls })).status, 200);

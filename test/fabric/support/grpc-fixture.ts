@@ -87,7 +87,11 @@ export function connect(
   credentials = ChannelCredentials.createInsecure(),
   options: Readonly<Record<string, number>> = {},
 ): orderer.AtomicBroadcastClient {
-  const client = new orderer.AtomicBroadcastClient(address, credentials, options);
+  const client = new orderer.AtomicBroadcastClient(address, credentials, {
+    // gRPC would send the IP address as the server's name, which Node refuses.
+    'grpc.ssl_target_name_override': 'localhost',
+    ...options,
+  });
   t.teardown(() => client.close());
   return client;
 }
