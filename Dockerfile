@@ -5,7 +5,7 @@
 #     docker build --tag verbatim-fabric-orderer:0.6.0 --target fabric-orderer .
 
 # Any image of Debian 12 with Node.js 20.19 or newer, and npm.
-ARG BUILD_IMAGE=docker.io/library/node:24-bookworm-slim
+ARG BUILD_IMAGE=docker.io/library/node:26-bookworm-slim
 
 FROM ${BUILD_IMAGE} AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends g++ libibverbs-dev librdmacm-dev

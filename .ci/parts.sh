@@ -7,7 +7,7 @@
 # other for silence, and the budget counts more system calls under load.
 first_parts=(check test)
 main_lane=(promises files)
-side_lane=(package history native liars search simulations enumeration coverage mutants)
+side_lane=(package node20 history native liars search simulations enumeration coverage mutants)
 last_parts=(extremes verbs budget)
 
 usual_parts=(check test promises history search)
@@ -30,6 +30,12 @@ part_check() {
   step 'committed types of the package' git diff --exit-code --stat -- package/index.d.ts
 }
 part_test() { tests 'the main job' npm test; }
+# What was released for Node 20 keeps working there.
+part_node20() {
+  local folder
+  folder=$(install_node 20) || { step 'Node 20 is installed' false; return; }
+  PATH="$folder:$PATH" tests 'the main job on Node 20' node out/test/run.js
+}
 part_promises() {
   tests 'the promises, the released formats, and all short files' npm test -- --except-main --short "${promise_tests[@]}"
 }

@@ -3,7 +3,13 @@
 has() { type "$@" >/dev/null 2>&1; }
 
 new_enough() {
-  node -e 'const [a, b] = process.versions.node.split("."); process.exit(a > 20 || (a == 20 && b >= 19) ? 0 : 1)' 2>/dev/null
+  node -e 'process.exit(parseInt(process.versions.node) >= process.argv[1] ? 0 : 1)' "$(<.node-version)" 2>/dev/null
+}
+
+# Installs this major version of Node from npm, and prints the folder of its program.
+install_node() {
+  local package=node-linux-$(node -p process.arch)
+  npm install --silent --prefix "$runtime/node$1" "$package@$1" >&2 && echo "$runtime/node$1/node_modules/$package/bin"
 }
 
 # Installs the packages that are missing. The servers among them are not started: tests start their own.
@@ -28,7 +34,9 @@ set_up() {
   command -v c++ >/dev/null || command -v clang++ >/dev/null || packages+=(g++)
   # The addon has the provider `verbs` only if it is built with these headers.
   packages+=(libibverbs-dev librdmacm-dev)
-  if runs test promises files package mutants; then
+  # Node needs it from version 25 on.
+  packages+=(libatomic1)
+  if runs test node20 promises files package mutants; then
     # Network namespaces, and disks that lose power.
     packages+=(iproute2 xfsprogs)
     # TLS, keys in hardware, and the files for deployment.
@@ -82,9 +90,6 @@ set_up() {
   install "${packages[@]}"
   wait
   # A distribution's Node may be older than required; npm has newer ones.
-  if command -v npm >/dev/null && ! new_enough; then
-    local package=node-linux-$(node -p process.arch)
-    npm install --silent --prefix "$runtime" "$package@20" && PATH="$runtime/node_modules/$package/bin:$PATH"
-  fi
+  if command -v npm >/dev/null && ! new_enough; then PATH="$(install_node "$(<.node-version)"):$PATH"; fi
   step 'build' npm run --silent build
 }

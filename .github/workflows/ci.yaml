@@ -19,7 +19,7 @@ jobs:
     timeout-minutes: 360
     # `.ci/run` names the packages of Debian 12. Tests make network namespaces, and disks on loop devices.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged --volume /dev:/dev
     steps:
       - uses: actions/checkout@v4

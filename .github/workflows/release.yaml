@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 360
     # As in ci.yaml. The addons of the package need the C library of this system, or a later one.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged --volume /dev:/dev
     steps:
       - uses: actions/checkout@v4

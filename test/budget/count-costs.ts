@@ -60,9 +60,9 @@ async function countLoad(lockstep: Lockstep, network: Network, load: Load, trace
       Object.keys(details).map((name) => (pattern.test(name) ? details[name]! : 0)),
     );
 
-  if (process.versions.node.startsWith('20.'))
+  if (process.versions.node.startsWith('26.'))
     totals['allocatedBytes'] = sum(threads.map(({ allocatedBytes }) => allocatedBytes));
-  else omissions.push('the allocated bytes are those of Node 20, whose objects have other sizes');
+  else omissions.push('the allocated bytes are those of Node 26, whose objects have other sizes');
 
   if (typeof endTrace === 'string') omissions.push(endTrace);
   else {

@@ -29,7 +29,7 @@ const detailsMax = 100;
 
 type Run = Map<string, Costs>;
 
-/** Some counts need `strace` and root, or Node 20. */
+/** Some counts need `strace` and root, or Node 26. */
 const skipReason = (omissions: Costs['omissions']): string => omissions.join('; ');
 
 /** One row for each count of each load, with its value in each run. */

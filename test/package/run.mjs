@@ -3,7 +3,7 @@
  * lacks a program that a release needs, the package comes from `npm pack`.
  *
  * Each installation is in an empty folder, with an empty home and without install scripts; by an
- * ordinary user if this runs as root. The package file is tried with Node 20, 22 and 24, which come
+ * ordinary user if this runs as root. The package file is tried with Node 20 to 26, which come
  * from npm, and the last commit is installed from its git URL. Words after the command choose steps.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -170,7 +170,7 @@ try {
     const name = run('npm', ['pack', '--silent', '--pack-destination', folder], { cwd: root });
     file = join(folder, name.trim().split('\n').at(-1));
   });
-  for (const major of [20, 22, 24]) {
+  for (const major of [20, 22, 24, 26]) {
     await step(`package file, Node ${major}`, async () => {
       if (file === undefined) throw new Error('The step `npm pack` has made no package.');
       await tryPackage(`file${major}`, file, installNode(major));
