@@ -26,6 +26,8 @@ constexpr size_t sealedBufferBytes = sealedRecordsMax * sealedSlotBytes;
 
 /** The time for which the queued records should keep the connection busy: a long turn. */
 constexpr size_t queueMicroseconds = 4000;
+/** Asking for the rate costs a system call, so the queue is sent this often in between. */
+constexpr size_t queuesPerAdaption = 8;
 
 }  // namespace
 
@@ -134,8 +136,7 @@ void FramedSocket::seal() noexcept {
 /**
  * A vote overtakes payload only as long as that is not queued here or in the kernel. Eight records
  * would delay it by 0.3 s at 7 Mbit/s, and a single one would leave a fast connection idle between
- * two turns. So the queues follow the rate of the connection, as the kernel knows it. Asking
- * costs a system call, so it is done once for each queue's worth of bytes.
+ * two turns. So the queues follow the rate of the connection, as the kernel knows it.
  */
 void FramedSocket::adaptQueue() noexcept {
   sentSinceAdapting_ = 0;
@@ -154,7 +155,8 @@ void FramedSocket::adaptQueue() noexcept {
 bool FramedSocket::send() noexcept {
   if (recordStart_ != 0) seal();
   const bool isLarge = outEnd_ > sealedRecordBytesMax / 2;
-  if (isLarge && sentSinceAdapting_ >= queuedRecordsMax_ * sealedRecordBytesMax) adaptQueue();
+  const size_t adaptionBytes = queuesPerAdaption * queuedRecordsMax_ * sealedSlotBytes;
+  if (isLarge && sentSinceAdapting_ > adaptionBytes) adaptQueue();
   // Without MSG_EOR, the kernel would fill its last segment up to 64 KiB, whatever its limit is.
   const ssize_t count = ::send(socket_.get(), outBuffer_.data() + sent_, outEnd_ - sent_,
                                MSG_DONTWAIT | MSG_NOSIGNAL | (isLarge ? MSG_EOR : 0));
