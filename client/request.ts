@@ -261,7 +261,13 @@ export function parseJson<T>(body: Uint8Array, decode?: string): T {
   }
 }
 
-type Cause = { readonly code?: string; readonly syscall?: string; readonly errors?: Cause[] };
+type Cause = {
+  readonly name?: string;
+  readonly data?: unknown;
+  readonly code?: string;
+  readonly syscall?: string;
+  readonly errors?: Cause[];
+};
 
 /** The errors of the connection. If a host name has several addresses, there is one for each. */
 function causesOf(error: unknown): (Cause | undefined)[] {
@@ -295,10 +301,12 @@ export function isTemporary(error: unknown): boolean {
   if ((error as Error).name === 'TimeoutError') return true;
   if (!(error instanceof TypeError)) return false;
   // An invalid URL or certificate is no error of the system or of a socket. Browsers give no cause.
-  return causesOf(error).some(
-    (cause) => cause === undefined || !!cause.syscall || !!cause.code?.startsWith('UND_ERR_'),
-  );
+  return causesOf(error).some((cause) => cause === undefined || isConnectionFailure(cause));
 }
+
+/** If a connection ends within a body, the parser of Node 26 fails, and has no `data` that it could blame. */
+const isConnectionFailure = ({ syscall, code, name, data }: Cause): boolean =>
+  !!syscall || !!code?.startsWith('UND_ERR_') || (name === 'HTTPParserError' && data === '');
 
 /** An orderer that has stalled sends 408 although the request came in time, and one that is full sends 429. */
 const isOverloadStatus = (status: number): boolean => status === 408 || status === 429;
