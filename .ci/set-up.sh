@@ -90,6 +90,9 @@ set_up() {
   install "${packages[@]}"
   wait
   # A distribution's Node may be older than required; npm has newer ones.
-  if command -v npm >/dev/null && ! new_enough; then PATH="$(install_node "$(<.node-version)"):$PATH"; fi
+  if command -v npm >/dev/null && ! new_enough; then
+    local folder
+    if folder=$(install_node "$(<.node-version)"); then PATH="$folder:$PATH"; else step 'Node is installed' false; fi
+  fi
   step 'build' npm run --silent build
 }
