@@ -304,7 +304,10 @@ export function isTemporary(error: unknown): boolean {
   return causesOf(error).some((cause) => cause === undefined || isConnectionFailure(cause));
 }
 
-/** If a connection ends within a body, the parser of Node 26 fails, and has no `data` that it could blame. */
+/**
+ * Node 26 reports a connection that ends within a body as an error of its HTTP parser. That error has empty `data`,
+ * whereas one for an invalid response has the offending bytes there.
+ */
 const isConnectionFailure = ({ syscall, code, name, data }: Cause): boolean =>
   !!syscall || !!code?.startsWith('UND_ERR_') || (name === 'HTTPParserError' && data === '');
 

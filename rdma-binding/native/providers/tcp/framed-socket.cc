@@ -26,7 +26,7 @@ constexpr size_t sealedBufferBytes = sealedRecordsMax * sealedSlotBytes;
 
 /** The time for which the queued records should keep the connection busy: a long turn. */
 constexpr size_t queueMicroseconds = 4000;
-/** Asking for the rate costs a system call, so the queue is sent this often in between. */
+/** Asking the kernel for the rate costs a system call, so it is asked after so many full queues. */
 constexpr size_t queuesPerAdaption = 8;
 
 }  // namespace
