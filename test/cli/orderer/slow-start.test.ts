@@ -7,6 +7,7 @@ import t from 'tap';
 import { initNetwork } from '../../../cli/network/create-network.ts';
 import { fetchHealth } from '../../../cli/network/health.ts';
 import { apiUrl, ordererHome } from '../../../cli/network/home.ts';
+import { defaultSettings } from '../../../ledger/config/settings.ts';
 import { BlockFiles } from '../../../ledger/store/block-files.ts';
 import { ProgressWatch } from '../../../orderer/host/channels/progress-watch.ts';
 import { openOrderer } from '../../../orderer/host/rest/orderer.ts';
@@ -33,7 +34,10 @@ t.test('start: /readyz shows the progress while the channel is being opened', as
 
   const first = await open();
   await until(isReady);
-  for (let count = 0; count < 100; count++)
+  // A start reads the blocks below the stable checkpoint, and a checkpoint waits for the ledger's next write. Only more
+  // blocks than the window has make sure that there is one.
+  const blockCount = defaultSettings.window + 1;
+  for (let count = 0; count < blockCount; count++)
     await (
       await fetch(`${url}/v1/transactions?wait=certified`, { method: 'POST', body: 'data' })
     ).text();
@@ -57,7 +61,7 @@ t.test('start: /readyz shows the progress while the channel is being opened', as
   onSeen();
   await starting;
   await until(isReady);
-  t.match(await (await fetch(`${url}/v1/chain`)).json(), { height: '101' });
+  t.match(await (await fetch(`${url}/v1/chain`)).json(), { height: String(blockCount + 1) });
 });
 
 t.test('progress: an open channel is not ready only while a task takes long', async (t) => {
