@@ -2,6 +2,7 @@
  * Runs the command line `verbatim`, and ends the process. The commands are in `commands/`. Each module is
  * loaded only when it is needed, because loading is most of the time that a short command takes.
  */
+import { setImmediate } from 'node:timers/promises';
 import { format } from 'node:util';
 import { Command, CommanderError, type CommandUnknownOpts } from 'commander';
 import { exitCodes, Failure } from '../base/failure.ts';
@@ -19,9 +20,12 @@ VERBATIM_TOKEN is the token for the orderers (default: client/token in the folde
 the file of their CA (default: ca.pem there), VERBATIM_CERTIFICATE and VERBATIM_CERTIFICATE_KEY a client certificate.
 In a consortium, VERBATIM_PASS names a file of \`verbatim get pass\`, which takes the place of URLs, token and CA.`;
 
-// Any message may quote an orderer, a file or another machine, whose control sequences a terminal would execute.
-const printError = console.error;
-console.error = (...parts: unknown[]) => printError(escapeText(format(...parts)));
+// Any sentence may quote an orderer, a file or another machine, whose control sequences a terminal would execute.
+// Data that must stay exact does not pass here, but through `printData`.
+for (const name of ['log', 'error'] as const) {
+  const print = console[name];
+  console[name] = (...parts: unknown[]) => print(escapeText(format(...parts)));
+}
 
 async function run(args: readonly string[], commandGroups: CommandGroups): Promise<void> {
   const program = new Command('verbatim')
@@ -76,7 +80,7 @@ async function reportError(error: unknown): Promise<number> {
   const { requestFailure } = await import('./client/connection.ts');
   const failure = fileFailure(requestFailure(error));
   if (failure instanceof Failure) {
-    if (failure.kind === 'unfinished') console.log(escapeText(failure.message));
+    if (failure.kind === 'unfinished') console.log(failure.message);
     else console.error(failure.message);
     return failure.exitCode;
   }
@@ -92,21 +96,23 @@ export function main(commandGroups: CommandGroups): void {
   // Stack traces then name the source files of the commands, and not their bundles.
   process.setSourceMapsEnabled(true);
 
-  process.stdout.on('error', async (error: NodeJS.ErrnoException) => {
+  let failedOutput: Promise<never> | undefined;
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     const isOutputClosed = ['EPIPE', 'EIO'].includes(error.code ?? '');
-    if (!isOutputClosed) process.exit(await reportError(error));
+    if (!isOutputClosed) failedOutput ??= reportError(error).then(process.exit);
     // The reader of the output has closed it (`| head`), or the terminal is gone. A network in the
     // foreground handles SIGHUP and stops its orderers first.
-    if (!process.emit('SIGHUP', 'SIGHUP')) process.exit(0);
+    else if (!process.emit('SIGHUP', 'SIGHUP')) process.exit(0);
   });
 
   // By default this signal opens the debugger of Node on a port.
   process.on('SIGUSR1', () => {});
 
-  void runCommand(process.argv.slice(2), commandGroups).then(exitAfterOutput);
-}
-
-async function exitAfterOutput(code: typeof process.exitCode): Promise<never> {
-  await flushOutput();
-  process.exit(code);
+  void runCommand(process.argv.slice(2), commandGroups).then(async (code) => {
+    await flushOutput();
+    // A write to a full disk reports its error later, and the command has not succeeded then.
+    await setImmediate();
+    await failedOutput;
+    process.exit(code);
+  });
 }

@@ -2,7 +2,7 @@
 import { readContent } from '../../api/formats/envelope-content.ts';
 import type { CreatorJson } from '../../api/formats/json-types.ts';
 import { formatTime } from '../../api/rest/text.ts';
-import { escapeForTerminal, escapeText } from '../../base/terminal-text.ts';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toBase64, toHex } from '../../base/text.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -48,11 +48,11 @@ export function provenTransactionJson(proven: ProvenTransaction): ProvenTransact
   return { ...members, data: toBase64(data) };
 }
 
-/** The lines are safe for a terminal. They leave out the place, which the commands print first. */
+/** The lines leave out the place, which the commands print first. */
 export function provenTransactionLines(proven: ProvenTransaction): string[] {
   const { id, block, type, creator, creatorProof, data } = describe(proven);
   // The creator chooses its MSP id and its data. Neither may look like another line of this text.
-  const mspId = escapeText(JSON.stringify(creator.mspId));
+  const mspId = JSON.stringify(creator.mspId);
   const dataText = escapeForTerminal(data).replace(/\r?\n$/, '');
   return [
     ...explainCreator(creatorProof, proven.writers),

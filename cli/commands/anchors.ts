@@ -11,7 +11,7 @@ import { confirmChain } from '../client/chain-survey.ts';
 import { genesisOption, ordererUrls, readTrustedGenesis } from '../client/connection.ts';
 import { reportingRejection } from '../client/saved-files.ts';
 import { openSigner, signingCommand } from '../consortium/signer.ts';
-import { exampleHelp, integerParser, printRestarts } from '../terminal/output.ts';
+import { exampleHelp, integerParser, printData, printRestarts } from '../terminal/output.ts';
 
 function describeAnchor(config: VerifiedConfig): string {
   const members = config.consortium?.members.map(({ name }) => name).join(', ');
@@ -30,7 +30,7 @@ export const getAnchor = new Command('anchor')
   .action(async ({ genesis, block = Number.POSITIVE_INFINITY }) => {
     const survey = await confirmChain(ordererUrls(), { genesis: readTrustedGenesis(genesis) });
     const config = configAt(survey.config, block + 1);
-    await new Promise((resolve) => process.stdout.write(encodeAnchor(config), resolve));
+    printData(encodeAnchor(config));
     console.error(describeAnchor(config));
     printRestarts(config, console.error);
   });

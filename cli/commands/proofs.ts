@@ -8,7 +8,7 @@ import { verificationFailure } from '../client/block-source.ts';
 import { genesisOption, readTrustedGenesis } from '../client/connection.ts';
 import { openClient, openProvingClient } from '../client/readers.ts';
 import { reportingRejection } from '../client/saved-files.ts';
-import { exampleHelp, integerParser, printRestarts } from '../terminal/output.ts';
+import { exampleHelp, integerParser, printData, printRestarts } from '../terminal/output.ts';
 
 const getCommand = (name: string) => new Command(name).addOption(genesisOption());
 
@@ -22,7 +22,7 @@ export const getProof = getCommand('proof')
   .addHelpText('after', exampleHelp('verbatim get proof 5f0c… > event.tlog-proof'))
   .action(async (id, { genesis, withoutEnvelope }) => {
     const client = await clientFor(genesis);
-    process.stdout.write(await client.proof(id, { envelope: !withoutEnvelope }));
+    printData(await client.proof(id, { envelope: !withoutEnvelope }));
   });
 
 export const getCheckpoint = getCommand('checkpoint')
@@ -39,14 +39,13 @@ export const getCheckpoint = getCommand('checkpoint')
     exampleHelp('verbatim get checkpoint > monday', 'verbatim verify chain --since monday'),
   )
   .action(async ({ genesis, forWitness }) => {
-    if (forWitness === undefined)
-      return void process.stdout.write(await (await clientFor(genesis)).checkpoint());
+    if (forWitness === undefined) return printData(await (await clientFor(genesis)).checkpoint());
     // A witness keeps a false checkpoint for ever, so the orderers must not choose block 0.
     const client = await openClient(readTrustedGenesis(genesis));
     const request = await client.witnessRequest(forWitness).catch((error) => {
       throw error instanceof RangeError ? verificationFailure(error.message) : error;
     });
-    process.stdout.write(request);
+    printData(request);
   });
 
 export const getPolicy = getCommand('policy')
@@ -76,7 +75,7 @@ export const getPolicy = getCommand('policy')
       const policy = await reading.catch((error) => {
         throw error instanceof RangeError ? new Rejection('unproven', error.message) : error;
       });
-      process.stdout.write(policy);
+      printData(policy);
       printRestarts(parsePolicy(nodeCrypto.sha256, policy), console.error);
     }),
   );

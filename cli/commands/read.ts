@@ -8,7 +8,6 @@ import { Command, Option } from 'commander';
 import type { BlockJson, ListedTransactionJson } from '../../api/formats/json-types.ts';
 import { decodeData } from '../../api/rest/transaction-content.ts';
 import { exitCodes } from '../../base/failure.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
@@ -36,6 +35,7 @@ import {
   exampleHelp,
   formatJson,
   integerParser,
+  printData,
   printJson,
   printTable,
 } from '../terminal/output.ts';
@@ -58,7 +58,7 @@ const getBlock = new Command('block')
     ),
   )
   .action(async (name, { raw }) => {
-    if (raw) await printBytes(await (await openClient()).blockBytes(name));
+    if (raw) printData(await (await openClient()).blockBytes(name));
     else printJson(await (await openClient()).block(name));
   });
 
@@ -97,7 +97,7 @@ const getTransactions = new Command('transactions')
     for await (const transaction of client.transactions(
       isJson ? { ...query, decode: 'base64' } : query,
     )) {
-      console.log(isJson ? formatWithJsonData(transaction) : formatJson(transaction));
+      printData(`${isJson ? formatWithJsonData(transaction) : formatJson(transaction)}\n`);
       await flushOutput();
     }
   });
@@ -128,31 +128,13 @@ const getTransaction = new Command('tx')
     ),
   )
   .action(async (id, { raw, data }) => {
-    if (raw) await printBytes(await (await openClient()).envelope(id));
-    else if (data) await printData(dataOf(await (await openClient()).envelope(id)));
+    if (raw) printData(await (await openClient()).envelope(id));
+    else if (data) printData(dataOf(await (await openClient()).envelope(id)));
     else printJson(await (await openClient()).transaction(id));
   });
 
 const dataOf = (envelope: Uint8Array): Uint8Array =>
   getBytes(getBytes(envelope, proto.Envelope.payload), proto.Payload.data);
-
-async function printData(data: Uint8Array): Promise<void> {
-  if (!process.stdout.isTTY) return printBytes(data);
-  const text = escapeForTerminal(data);
-  await printBytes(Buffer.from(text.endsWith('\n') ? text : `${text}\n`));
-  if (Buffer.byteLength(text) === data.length) return;
-  console.error(
-    'Bytes that are not text are shown as \\xNN. A file or a pipe gets the exact data.',
-  );
-}
-
-/** Resolves when all is written: the process exits after the command. */
-function printBytes(bytes: Uint8Array): Promise<void> {
-  return new Promise((resolve) => {
-    // An error ends the process in the handler of the stream.
-    process.stdout.write(bytes, (error) => error || resolve());
-  });
-}
 
 const getReceipt = new Command('receipt')
   .description(

@@ -2,7 +2,6 @@
 import { Command } from 'commander';
 import { formatPosition } from '../../api/formats/positions.ts';
 import { findJson, tidyLines } from '../../base/mailed-text.ts';
-import { escapeText } from '../../base/terminal-text.ts';
 import { fromBase64, toHex } from '../../base/text.ts';
 import type { Client } from '../../client/client.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
@@ -58,7 +57,7 @@ export const verifyProofCommand = new Command('proof')
       const signed = `${cosigners.length} of ${witnesses.size} cosignatures valid`;
       console.log(`block ${verdict.block}, index ${verdict.index}: ${signed}`);
       printRestarts(verdict);
-      console.log(`log:      ${escapeText(origin)}`);
+      console.log(`log:      ${origin}`);
       console.log(provenTransactionLines(proven).join('\n'));
     }),
   );

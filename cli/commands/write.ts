@@ -14,7 +14,13 @@ import { submitInputs } from '../client/submit-inputs.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 import { flushOutput } from '../terminal/flush.ts';
-import { exampleHelp, type FlagsOf, integerParser, printJson } from '../terminal/output.ts';
+import {
+  exampleHelp,
+  type FlagsOf,
+  integerParser,
+  printData,
+  printJson,
+} from '../terminal/output.ts';
 import { createSigner, writerCommand } from './writer-options.ts';
 
 const keygen = new Command('keygen')
@@ -34,11 +40,11 @@ const keygen = new Command('keygen')
       if (errorCode(error) !== 'EEXIST') throw error;
       // The shell has emptied the file of the public key, if the command is repeated.
       const publicKey = attempt(() => loadIdentity(file).publicKeyPem) ?? '';
-      process.stdout.write(publicKey);
+      printData(publicKey);
       const note = publicKey && ' Its public key was printed again.';
       throw new Failure('configuration', `${file} already exists and was not overwritten.${note}`);
     }
-    process.stdout.write(signer.publicKeyPem);
+    printData(signer.publicKeyPem);
   });
 
 const signingCommand = (name: string) =>

@@ -6,7 +6,8 @@ import { ignoring } from '../../coordination/client/types.ts';
 import { highestLimits } from '../../coordination/state/limits.ts';
 import { childPath } from '../../coordination/wire/paths.ts';
 import { interruption } from '../machine/processes.ts';
-import { integerParser, printJson } from '../terminal/output.ts';
+import { flushOutput } from '../terminal/flush.ts';
+import { integerParser, printData, printJson } from '../terminal/output.ts';
 import { clientCommand, dataJson, quoteData, withSession } from './session.ts';
 
 const versionOption = [
@@ -40,9 +41,11 @@ async function readData(argument: string): Promise<Uint8Array | string> {
   return Buffer.concat(chunks);
 }
 
-/** Resolves when the output has taken the bytes: the command exits afterwards. */
-const print = (bytes: Uint8Array | string): Promise<unknown> =>
-  new Promise((resolve) => process.stdout.write(bytes, resolve));
+/** Waits for a slow reader, because a listing or a watch may be long. */
+function print(data: string): Promise<void> {
+  printData(data);
+  return flushOutput();
+}
 
 async function printSubtree(client: CoordinationClient, path: string): Promise<void> {
   for await (const names of client.childPages(path)) {
@@ -69,13 +72,7 @@ const get = clientCommand('get', 'print the data of a node', '/greeting')
   .action((path, flags) =>
     withSession(flags, async (client) => {
       const { data, stat } = await client.get(path);
-      if (flags.json) await print(`${JSON.stringify({ ...dataJson(data), stat })}\n`);
-      else
-        await print(
-          process.stdout.isTTY && data.at(-1) !== 10
-            ? Buffer.concat([data, Buffer.from('\n')])
-            : data,
-        );
+      printData(flags.json ? `${JSON.stringify({ ...dataJson(data), stat })}\n` : data);
     }),
   );
 
@@ -112,7 +109,7 @@ const create = clientCommand('create', 'create a node; prints its path', '-p /ap
     const options = { parents, sequential, container, ...(ttl !== undefined && { ttlMs: ttl }) };
     const data = await readData(argument);
     await withSession(flags, async (client) =>
-      console.log((await client.create(path, data, options)).path),
+      printData(`${(await client.create(path, data, options)).path}\n`),
     );
   });
 

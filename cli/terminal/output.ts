@@ -1,5 +1,6 @@
 /** Output formats, and options that several commands share. */
 import { InvalidArgumentError, Option } from 'commander';
+import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { consenterIdMax } from '../../ledger/config/limits.ts';
 import { type CounterEntry, parseCounter } from '../../ledger/counters.ts';
 import { describeTolerance, type FaultModel, faultModelNames } from '../../ledger/fault-model.ts';
@@ -27,14 +28,26 @@ export function exampleHelp(...lines: readonly string[]): string {
 export const formatJson = (value: unknown): string =>
   JSON.stringify(value, null, process.stdout.isTTY ? 2 : undefined);
 
-export function printJson(value: unknown): void {
-  console.log(formatJson(value));
+/** Prints what a program may read. A file or a pipe gets the exact bytes, and a terminal gets them escaped. */
+export function printData(data: Uint8Array | string): void {
+  if (!process.stdout.isTTY) return void process.stdout.write(data);
+  const bytes = Buffer.from(data);
+  const text = escapeForTerminal(bytes);
+  console.log(text.replace(/\n$/, ''));
+  if (Buffer.byteLength(text) > bytes.length)
+    console.error(
+      'Bytes that are not text are shown as \\xNN. A file or a pipe gets the exact data.',
+    );
 }
+
+export const printJson = (value: unknown): void => printData(`${formatJson(value)}\n`);
 
 /** Prints rows in columns. All rows have the same members, whose names are the header. */
 export function printTable(rows: readonly object[]): void {
   const names = Object.keys(rows[0] ?? {});
-  const lines = [names, ...rows.map((row) => Object.values(row).map(String))];
+  // A line break in a cell could pass for a row of its own.
+  const toCell = (value: unknown): string => String(value).replaceAll('\n', ' ');
+  const lines = [names, ...rows.map((row) => Object.values(row).map(toCell))];
   const widths = names.map((_, column) => Math.max(...lines.map((line) => line[column]!.length)));
   for (const line of lines) {
     const cells = line.map((cell, column) => cell.padEnd(widths[column]!));

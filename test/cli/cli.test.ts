@@ -20,6 +20,7 @@ import { reserveBasePort } from '../networks/ports.ts';
 import type { FakeOptions } from '../support/fake-port.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { startTestApi } from '../support/test-api.ts';
+import { TwinChain } from '../support/twin-chain.ts';
 import { fabricGenesis, root } from '../support/vectors.ts';
 
 /**
@@ -37,7 +38,7 @@ async function startOrderer(t: Test, options: FakeOptions = {}) {
   writeFileSync(join(home, 'client/key.pem'), privateKeyPem, { mode: 0o600 });
   const run = (words: string, input?: string | Uint8Array) =>
     verbatim(words.split(' '), environment, input);
-  return { run, port, home };
+  return { run, port, home, environment };
 }
 
 t.test('help: every command has a description and an example', async (t) => {
@@ -82,9 +83,30 @@ t.test('help: has few entries, and each released name works alone and in its ent
 });
 
 t.test('messages: no control sequence reaches the terminal', async (t) => {
-  const { run } = await startOrderer(t);
+  const { run, environment } = await startOrderer(t);
   const { stderr } = await run('submit -f \x1b[2Jmissing');
   t.match(stderr, '\\x1b[2Jmissing');
+  const id = (await run('submit --msp A\u202eB', 'a\x1b[2Jb')).stdout.slice(0, 64);
+  const { stdout } = await run('verify receipt', (await run(`get receipt ${id}`)).stdout);
+  t.match(stdout, '"A\\xe2\\x80\\xaeB"', 'in the standard output');
+  t.match(await run(`get tx ${id} --data`), { stdout: 'a\x1b[2Jb' }, 'a pipe gets the exact data');
+  const NODE_OPTIONS = '--import=data:text/javascript,process.stdout.isTTY=true';
+  const onTerminal = (...args: string[]) => verbatim(args, { ...environment, NODE_OPTIONS });
+  t.match(await onTerminal('get', 'tx', id, '--data'), { stdout: 'a\\x1b[2Jb\n' });
+  t.match(await onTerminal('get', 'transactions'), { stdout: 'A\\xe2\\x80\\xaeB' });
+});
+
+t.test('verify: names the file that it has trusted, if the chain is another one', async (t) => {
+  const [{ run, home }, other] = [await startOrderer(t), join(await makeTempFolder(t), 'other')];
+  writeFileSync(other, new TwinChain().blocks[0]!);
+  const { code, stderr } = await run(`verify anchor ${other}`);
+  t.match({ code, stderr }, { code: 6, stderr: `trusted ${join(home, 'genesis.block')}` });
+});
+
+t.test('output: a command fails if a full disk has not taken what it has printed', async (t) => {
+  const key = join(await makeTempFolder(t), 'key.pem');
+  const toFullDisk = ['sh', '-c', 'exec "$@" >/dev/full', 'sh'];
+  t.match(await verbatim(['keygen', key], {}, '', toFullDisk), { code: 3, stderr: /disk is full/ });
 });
 
 t.test('submit, get, verify: from data to a receipt that is verified offline', async (t) => {
