@@ -29,9 +29,13 @@ import { findPass } from './pass.ts';
 export const ownAnchorFile = (home: string, channel: string): string =>
   withEnding(`${join(home, 'anchors')}/${encodeURIComponent(channel)}`, '.anchor');
 
+/** The files from which this command has read a root of trust. */
+export const trustedFiles = new Set<string>();
+
 /** Reads an anchor or a block 0. `remedy`: what replaces the file if it is missing. */
 export function readAnchorFile(file: string, remedy?: string): VerifiedConfig {
   const bytes = readBoundedFile(file, armoredBytesMax(anchorBytesMax), remedy);
+  trustedFiles.add(file);
   try {
     return rootOf(nodeCrypto, bytes);
   } catch (error) {

@@ -3,6 +3,7 @@ import { attempt } from '../../base/attempt.ts';
 import { findJson } from '../../base/mailed-text.ts';
 import { type Rejected, Rejection } from '../../ledger/verify/rejection.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
+import { trustedFiles } from './anchors.ts';
 import { describeRejected, verificationFailure } from './block-source.ts';
 import { openInput } from './envelopes.ts';
 import { describeMisfit, withArticle } from './file-kinds.ts';
@@ -59,9 +60,14 @@ export async function reportingRejection(run: (files: SavedFiles) => Promise<voi
     await run(files);
   } catch (error) {
     if (!(error instanceof Rejection)) throw error;
-    // The message may quote the file, which anybody may have written.
-    const sentences = [error.message, ...(error.reason === 'damaged' ? files.misfits : [])];
-    const why = sentences.join('. ');
+    const trusted = [...trustedFiles].join(' and ') || process.env['VERBATIM_PASS'];
+    const why = [
+      error.message,
+      ...(error.reason === 'damaged' ? files.misfits : []),
+      ...(error.reason === 'other-chain' && trusted
+        ? [`This command has trusted ${trusted}, and --genesis names another file`]
+        : []),
+    ].join('. ');
     throw verificationFailure(describeRejected({ reason: error.reason, why }));
   }
 }
