@@ -3,8 +3,8 @@
  * violate the protocol. Of two orderers the one with the lower ID dials; the other one may ask it
  * to do so with a dial request. Handshakes are left to `pending-connections.ts`.
  *
- * An orderer that returns at a new address would wait for the DNS caches of those that dial it. So until it has had a
- * connection with such a peer, it dials that peer too, after a pause in which the usual way succeeds if it can.
+ * An orderer that returns at a new address would wait for the DNS caches of those that dial it. So until such a peer
+ * has reached it, it dials that peer too, after a pause in which the usual way succeeds if it can.
  *
  * Votes are not signed, so an orderer could go on voting after the device with its key is lost. But it could certify
  * no block and change no view, and the others would count on it. So it has no connections until the device is back.
@@ -231,7 +231,7 @@ export class Connections {
   #scheduleDial(peer: Peer, delayMs: number): void {
     clearTimeout(peer.retryTimer);
     if (this.#shouldDial(peer)) peer.retryTimer = setTimeout(() => this.#dial(peer), delayMs);
-    else if (peer.connectedAt === 0)
+    else if (!peer.hasDialled)
       peer.retryTimer = setTimeout(() => this.#dialInReverse(peer), reverseDialMs + delayMs);
   }
 
@@ -252,8 +252,9 @@ export class Connections {
     clearTimeout(peer.retryTimer);
     const isTunnel = peer.pendingDial === connectionId && peer.routes[0] === 'tunnel';
     peer.connectionId = connectionId;
-    // If the peer has dialled, the own attempt would replace this connection.
-    if (peer.pendingDial !== connectionId) this.#pending.reject(peer.pendingDial);
+    peer.hasDialled = peer.pendingDial !== connectionId;
+    // The own attempt would replace this connection.
+    if (peer.hasDialled) this.#pending.reject(peer.pendingDial);
     peer.pendingDial = 0;
     peer.failedDials = 0;
     peer.info = { ...version, problem: undefined };

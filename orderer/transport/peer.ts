@@ -18,6 +18,8 @@ export class Peer {
   routes: readonly DialRoute[] = [];
   /** True if an attempt to connect waits until the connection is needed. */
   isDeferred = false;
+  /** True if the peer has dialled the last connection, and so knows the address of this orderer. */
+  hasDialled = false;
   retryTimer: NodeJS.Timeout | undefined;
   connectedAt = 0;
   /** How often the rings of the connection are halved. */

@@ -62,3 +62,18 @@ for (const moved of [0, 1])
       t.equal(sequence.received.length, 1, 'one connection carries the data');
     },
   );
+
+t.test(
+  'tcp transport: an orderer at an unknown address dials again after a disconnect',
+  async (t) => {
+    const { options, close } = createTransportGroup('tcp', 2, 64);
+    t.teardown(close);
+    const [first, moved] = options;
+    const peers = first!.peers.with(1, { ...first!.peers[1]!, address: loopbackAddress() });
+    const renewing = { ...first!, peers, connectionMsMax: 100 };
+    const sequence = await TransportSequence.start(t, [renewing, moved!], 200);
+    await sequence.sendUntil(() => sequence.received.length >= 2);
+    await sequence.waitUntilReceived();
+    sequence.verify(t);
+  },
+);
