@@ -16,6 +16,8 @@ export type ApiDependencies = Pick<Services, 'crypto' | 'store' | 'metrics' | 'l
   readonly evidence: { readonly list: readonly Evidence[] };
   readonly scrub: TakeStep;
   readonly readinessMonitor: Pick<ReadinessMonitor, 'lagOf'>;
+  /** From `awaitConnections`. */
+  readonly isAwaitingConnections?: (hasAllConnections: boolean) => boolean;
   readonly journal: Pick<Journal, 'waitMs' | 'statistics'>;
   readonly durability: 'sync' | 'memory';
   /** Signs data for clients without a key. */

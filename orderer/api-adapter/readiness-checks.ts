@@ -14,12 +14,48 @@ const missingSummary: Check = {
   hint: 'it lacks the remembered transactions of pruned blocks: if no other orderer has them, restore a backup',
 };
 
+const awaitedHistory: Check = {
+  name: 'start',
+  pass: false,
+  observed: 'not voting yet',
+  hint: 'it votes when the others have confirmed that its folder is not an old copy',
+};
+
+const awaitedBlocks: Check = {
+  name: 'start',
+  pass: false,
+  observed: 'blocks are missing',
+  hint: 'it is rebuilding the newest blocks from its journal, or fetching them from the others',
+};
+
+const awaitedConnections: Check = {
+  name: 'start',
+  pass: false,
+  observed: 'connections are missing',
+  hint: 'it votes, and waits at most connectSeconds for the orderers that it has not reached yet',
+};
+
+/**
+ * A disruption budget stops the next orderer as soon as this one is ready, and the rest is a quorum only if all of it is
+ * connected. But while a DNS cache has an old address, a running orderer looks like one that is down, and what the others
+ * say about it is only a claim. So an orderer waits for all others: once, and at most until its process is `secondsMax` old.
+ * By then the caches have its address. No orderer, down or Byzantine, can prolong that wait or bring it back.
+ */
+export function awaitConnections(secondsMax = 0, uptime = process.uptime) {
+  let isAwaiting = true;
+  return (hasAllConnections: boolean): boolean => {
+    if (hasAllConnections || uptime() >= secondsMax) isAwaiting = false;
+    return isAwaiting;
+  };
+}
+
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
 /** The readiness checks, each with the observed value and, if there is one, the required one. */
 export function readinessChecks({
   epochs,
   readinessMonitor,
+  isAwaitingConnections,
   journal,
   store,
 }: ApiDependencies): Check[] {
@@ -32,9 +68,9 @@ export function readinessChecks({
   }
   const lag = readinessMonitor.lagOf(consensus);
   const { n, quorum } = config.faultModel;
+  const isConnected = (peer: number): boolean => peer === self || transport.isConnected(peer);
   const notVoting = config.consenters.flatMap(({ id }, peer) => {
-    const isConnected = peer === self || transport.isConnected(peer);
-    if (!isConnected) {
+    if (!isConnected(peer)) {
       const { problem } = transport.peerInfo(peer);
       return [`no connection to ${id}${problem === undefined ? '' : ` (${problem})`}`];
     }
@@ -63,20 +99,12 @@ export function readinessChecks({
     hint: `the others have certified another block ${conflict}, because old copies of folders were started: see docs/backup.md, "Two chains"`,
   };
   // Otherwise a rolling restart would stop the next orderer before this one can take its place.
-  const isStarting = (consensus.isAwaitingPeerHistory || backlog.isStarting) && voters >= quorum;
-  const start = {
-    name: 'start',
-    pass: false,
-    ...(consensus.isAwaitingPeerHistory
-      ? {
-          observed: 'not voting yet',
-          hint: 'it votes when the others have confirmed that its folder is not an old copy',
-        }
-      : {
-          observed: 'blocks are missing',
-          hint: 'it is rebuilding the newest blocks from its journal, or fetching them from the others',
-        }),
-  };
+  const start = [
+    consensus.isAwaitingPeerHistory && awaitedHistory,
+    backlog.isStarting && awaitedBlocks,
+    isAwaitingConnections?.(config.consenters.every((_, peer) => isConnected(peer))) &&
+      awaitedConnections,
+  ].find(Boolean);
   const isStalled = backlog.stalledMs >= stalledMsMax && voters >= quorum && !consensus.recovering;
   const progress = {
     name: 'progress',
@@ -90,7 +118,7 @@ export function readinessChecks({
     ...(signer.device === undefined ? [] : [keyCheck(signer.device.problem)]),
     ...(config.faultModel.name === 'hybrid' ? [counterCheck(epochs)] : []),
     ...(channel.lacksSummary ? [missingSummary] : ledgerChecks(store, channel.awaitedBlock)),
-    ...(isStarting ? [start] : []),
+    ...(start && voters >= quorum ? [start] : []),
     ...(isStalled ? [progress] : []),
     {
       name: 'quorum',

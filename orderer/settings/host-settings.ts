@@ -78,6 +78,8 @@ export function readHostSettings(
      * sends it no more requests when the port closes.
      */
     drainSeconds: source.read('drainSeconds', integer(0, 600), 0),
+    /** How long after its start `/readyz` may fail because another orderer has not connected yet. */
+    connectSeconds: source.read('connectSeconds', integer(0, 600), 0),
     transport: Object.freeze({
       /**
        * `shm`: shared memory of one machine. `tcp`: encrypted connections. `verbs`: RDMA NICs on a

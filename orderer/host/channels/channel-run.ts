@@ -14,7 +14,7 @@ import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
 import { ChannelApi } from '../../api-adapter/api-adapter.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
 import { collectMetrics } from '../../api-adapter/prometheus-metrics.ts';
-import { readinessChecks } from '../../api-adapter/readiness-checks.ts';
+import { awaitConnections, readinessChecks } from '../../api-adapter/readiness-checks.ts';
 import { ReadinessMonitor } from '../../api-adapter/readiness-monitor.ts';
 import { FileError } from '../../files/stored-file.ts';
 import type { Log } from '../../observability/log.ts';
@@ -158,6 +158,7 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
       ...opened,
       stopped: signal,
       readinessMonitor,
+      isAwaitingConnections: awaitConnections(settings.connectSeconds),
       version,
       crypto: fastestCrypto,
       log,

@@ -44,6 +44,7 @@ export type ChannelSettings = StorageSettings &
     readonly name: string;
     /** After this time a disconnected primary is replaced, even if no transaction waits. */
     readonly idleTimeoutMs?: number;
+    readonly connectSeconds?: number;
     readonly isBatchHeld?: Environment['options']['isBatchHeld'];
   };
 
