@@ -1,14 +1,16 @@
-/** What the commands with `--ssh` accept from the user and from a machine. A script stands in for `ssh`. */
+/** What the commands with `--ssh` accept from the user and from a machine. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { succeeds } from '../../base/attempt.ts';
 import { requireDestination } from '../../cli/ssh/connection.ts';
-import { fetchCard } from '../../cli/ssh/new-orderer.ts';
 import { type Answer, formatAnswer, parseAnswer } from '../../cli/ssh/requests.ts';
 import { signCard } from '../../ledger/consortium/card.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { Random } from '../consensus/core-simulation/random.ts';
+import { bootMachine, serveSsh, sshSkipReason } from '../networks/machines.ts';
+import { makeHosts } from '../support/network-namespaces.ts';
+import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const addresses = { api: 'https://h1:8001', transport: 'h1:7001' };
@@ -39,30 +41,37 @@ t.test('ssh: a damaged answer is refused, or has only text', async (t) => {
   t.ok(values.flat().every((value) => typeof value === 'string'));
 });
 
-t.test('ssh: each wrong answer gets an error with the machine and the cause', async (t) => {
-  const folder = await makeTempFolder(t);
-  const path = process.env['PATH'];
-  process.env['PATH'] = folder;
-  t.teardown(() => void Object.assign(process.env, { PATH: path }));
-  const request = () => fetchCard('root@h1', '', { id: 1, addresses, hasCounter: false });
-  await t.rejects(request(), /has no ssh/);
-  const after = (script: string) => {
-    writeFileSync(join(folder, 'ssh'), `#!/bin/sh\n${script}`, { mode: 0o755 });
-    return request();
-  };
-  const valid = { card: cardAt(), publicKey: generateSigner('p256').signer.publicKeyPem };
-  const answering = (answer: Answer) =>
-    after(`printf %s '${formatAnswer({ ...valid, ...answer })}'`);
-  t.match(await answering({}), { tlsKey: valid.publicKey });
-  await t.rejects(answering({ card: valid.card.slice(8) }), /root@h1 sent an invalid card/);
-  await t.rejects(
-    answering({ card: cardAt({ ...addresses, api: 'https://h2:8001' }) }),
-    /another card/,
-  );
-  await t.rejects(answering({ publicKey: 'key' }), /invalid public key/);
-  await t.rejects(answering({ time: '2001-01-01' }), /clock of root@h1 differs/);
-  await t.rejects(answering({ error: '\x1b[2J\nDone' }), { message: 'root@h1: \x1b[2J Done' });
-  await t.rejects(after('while printf %9999s; do :; done'), /sent more than 65536 bytes/);
-  await t.rejects(after('echo Welcome'), /gave no valid answer/);
-  await t.rejects(after('echo unknown command >&2; exit 2'), /has an earlier verbatim/);
-});
+t.test(
+  'ssh: each wrong answer gets an error with the machine and the cause',
+  { skip: sshSkipReason() },
+  async (t) => {
+    const [host] = await makeHosts(t, 1);
+    const machine = await bootMachine(t, host!, await makeTempFolder(t), { verbatim: root });
+    await serveSsh(machine, machine);
+    // The machine logs in at itself, where `verbatim` is the script that gives the wrong answer.
+    const init = (variables = '') =>
+      machine.run(
+        `VERBATIM_HOME=$(mktemp -d)/network ${variables} /usr/local/bin/node /opt/verbatim/deploy/verbatim.mjs network init --ssh root@h1`,
+      );
+    t.match(await init('PATH=/none'), { code: 3, stderr: /has no ssh/ });
+    const valid = { card: cardAt(), publicKey: generateSigner('p256').signer.publicKeyPem };
+    const answering = (answer: Answer) => `printf %s '${formatAnswer({ ...valid, ...answer })}'`;
+    const cases: [script: string, error: RegExp][] = [
+      [answering({ card: valid.card.slice(8) }), /root@h1 sent an invalid card/],
+      [answering({ card: cardAt({ ...addresses, api: 'https://h2:8001' }) }), /another card/],
+      [answering({ publicKey: 'key' }), /invalid public key/],
+      [answering({ time: '2001-01-01' }), /clock of root@h1 differs/],
+      [answering({ error: '\x1b[2J\nDone' }), /^root@h1: [ -~]+\[2J Done$/m],
+      ['while printf %9999s; do :; done', /sent more than 65536 bytes/],
+      ['echo Welcome', /gave no valid answer/],
+      ['echo unknown command >&2; exit 2', /has an earlier verbatim/],
+    ];
+    for (const [script, error] of cases) {
+      const file = join(machine.disk, 'usr/local/bin/verbatim');
+      writeFileSync(file, `#!/bin/sh\n${script}`, { mode: 0o755 });
+      const { code, stderr } = await init();
+      t.not(code, 0);
+      t.match(stderr, error);
+    }
+  },
+);

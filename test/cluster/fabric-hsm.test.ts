@@ -8,6 +8,15 @@ import { createIdentity, identityFolder } from '../../cli/fabric/organisation.ts
 import { logFileIn } from '../../cli/machine/launch.ts';
 import { compileLibrary, SoftToken, skipReason } from '../fabric/hsm/soft-token.ts';
 import { startNetwork } from '../fabric/support/cli-network.ts';
+import {
+  bootMachine,
+  skipReason as machinesSkipReason,
+  outputOn,
+  untilLogged,
+} from '../networks/machines.ts';
+import { makeHosts } from '../support/network-namespaces.ts';
+import { root } from '../support/sources.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/until.ts';
 
 t.setTimeout(300_000);
@@ -18,8 +27,8 @@ function moveKey(mspFolder: string, token: SoftToken): void {
 }
 
 /** A network that has run with keys in files. */
-async function startWithTokens(t: Test, ...options: string[]) {
-  const started = await startNetwork(t, ...options);
+async function startWithTokens(t: Test) {
+  const started = await startNetwork(t);
   const { folder, home, network, fabric } = started;
   await fabric('down');
   const library = compileLibrary(folder);
@@ -83,22 +92,45 @@ t.test(
 );
 
 t.test(
-  'HSM: a refused PIN is tried once, however often the orderer is started',
-  { skip: skipReason() },
+  'HSM: a refused PIN is tried once, however often the unit starts the orderer',
+  { skip: skipReason() || machinesSkipReason() },
   async (t) => {
-    const { home, fabric, tokens, readLog } = await startWithTokens(t);
-    await fabric('down');
-    const [token] = tokens as [SoftToken];
-    const file = homes.settingsFile(home, 1);
-    const right = readFileSync(file, 'utf8');
-    const logins = token.count('logins');
-    for (const settings of [right.replace(token.settings.pin, '98765431'), right]) {
-      writeFileSync(file, settings);
-      t.match(await fabric(), { code: 1 });
-      t.equal(token.count('logins'), logins + 1);
-    }
-    t.match(readLog(1), /is not tried again: .*PinAttempt to 2/);
+    const [[host], folder] = [await makeHosts(t, 1), await makeTempFolder(t)];
+    const machine = await bootMachine(t, host!, folder, { verbatim: root });
+    const [unit, home] = ['verbatim-fabric-orderer@o1', '/var/lib/verbatim-fabric/o1'];
+    await outputOn(
+      machine,
+      `VERBATIM_HOME=network node /opt/verbatim/deploy/verbatim.mjs fabric network init --orderers 1 --hosts 10.0.0.1
+      install -d /var/lib/verbatim-fabric
+      mv ${homes.ordererFolder('network', 1)} ${home}`,
+    );
+    const token = new SoftToken(join(machine.disk, home, 'hsm'), compileLibrary(folder));
+    moveKey(join(machine.disk, home, 'msp'), token);
+    const file = join(machine.disk, home, 'orderer.yaml');
+    const section = token.yaml.replace(machine.disk, '');
+    const right = readFileSync(file, 'utf8').replace('General:\n', `$&${section}`);
+    writeFileSync(file, right.replace(token.settings.pin, '98765431'));
+    await outputOn(
+      machine,
+      `sed -i 's|${machine.disk}||' ${home}/hsm/softhsm2.conf
+      useradd --system verbatim
+      chown -R verbatim: ${home}
+      cp /opt/verbatim/deploy/systemd/verbatim-fabric-orderer@.service /etc/systemd/system/
+      systemctl enable --now ${unit}`,
+    );
+    const refusal = 'which is not tried again';
+    await untilLogged(machine, unit, refusal);
+    t.equal(token.count('logins'), 1, 'systemd has started the orderer a second time');
+
+    writeFileSync(file, right);
+    await machine.reboot();
+    await untilLogged(machine, unit, refusal);
+    t.match(await outputOn(machine, `journalctl --unit ${unit}`), /PinAttempt to 2/);
+    t.equal(token.count('logins'), 1, 'the refusal outlasts a reboot and a new PIN');
+
     writeFileSync(file, right.replace('Pin:', 'PinAttempt: 2, Pin:'));
-    t.match(await fabric(), { code: 0 });
+    await outputOn(machine, `systemctl restart ${unit}`);
+    await untilLogged(machine, unit, 'Beginning to serve requests');
+    t.equal(token.count('logins'), 2);
   },
 );

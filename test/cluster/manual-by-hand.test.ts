@@ -1,6 +1,6 @@
 /** The steps with archives that earlier manuals had, and the way from such a network to the commands with `--ssh`. */
 import t, { type Test } from 'tap';
-import type { Machine } from '../networks/machines.ts';
+import { type Machine, sshSkipReason } from '../networks/machines.ts';
 import {
   administer,
   atAdministrator,
@@ -9,7 +9,6 @@ import {
   prepareMachine,
   requireOrdering,
   Site,
-  skipReason,
 } from './manual-site.ts';
 
 const prepareService = `
@@ -45,7 +44,7 @@ async function replaceByHand(t: Test, site: Site, id: number, flags = ''): Promi
 
 t.test(
   'manual: a network is installed and changed by hand, and then by ssh',
-  { skip: skipReason() },
+  { skip: sshSkipReason() },
   async (t) => {
     const site = await Site.create(t, { pages: ['docs/operations.md'], checkouts });
     const { administrator } = site;

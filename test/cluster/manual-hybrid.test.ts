@@ -1,5 +1,6 @@
 /** The commands with `--ssh` in the fault model `hybrid`, where each machine also makes and runs a counter. */
 import t from 'tap';
+import { outputOn, sshSkipReason } from '../networks/machines.ts';
 import {
   administer,
   atAdministrator,
@@ -8,17 +9,19 @@ import {
   prepareMachine,
   requireOrdering,
   Site,
-  skipReason,
 } from './manual-site.ts';
 
 t.test(
   'manual: ssh installs counters, and finishes a founding that failed',
-  { skip: skipReason() },
+  { skip: sshSkipReason() },
   async (t) => {
     const site = await Site.create(t, { pages: ['docs/operations.md'], checkouts });
     await installVerbatim(site.administrator);
     await site.administrator.run('export VERBATIM_HOME=~/ledger');
     for (const machine of site.orderers.values()) await prepareMachine(site, machine);
+    // At the second machine, the user comes from the config, and needs sudo.
+    const config = 'Host 10.0.0.2\nUser admin\nRequestTTY force';
+    await outputOn(site.administrator, `echo '${config}' > .ssh/config`);
     const init = 'network init --fault-model hybrid --ssh root@h1 10.0.0.2 ssh://root@h3:22';
     await site.orderer(3).run('echo VERBATIM_KEY=missing.pem >> /etc/default/verbatim');
     t.match(await atAdministrator(site, init), {
@@ -37,8 +40,13 @@ t.test(
       stdout: /9.0.0.*same version/,
     });
     await administer(site, 'network move 3 --ssh root@h4');
-    t.match(await site.orderer(3).run('systemctl is-active verbatim-counter@3'), { code: 1 });
+    t.match(await site.orderer(3).run('systemctl is-active verbatim-counter@3'), {
+      stdout: /^inactive/,
+    });
+    await Promise.all([2, 3].map((id) => site.orderer(id).reboot()));
+    const units = 'systemctl is-active verbatim-{orderer,counter}@3';
+    t.match(await site.orderer(3).run(units), { stdout: /^inactive\ninactive/ }, 'after a reboot');
     site.orderers.delete(4);
-    await requireOrdering(t, site, 'with the counter of the moved orderer');
+    await requireOrdering(t, site, 'with the moved orderer, and one whose machine has rebooted');
   },
 );

@@ -2,20 +2,20 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { runWithInterruptions } from '../networks/interruptions.ts';
+import { sshSkipReason } from '../networks/machines.ts';
 import {
   checkouts,
   installVerbatim,
   prepareMachine,
   requireOrdering,
   Site,
-  skipReason,
 } from './manual-site.ts';
 
 /** The paths as the administrator's machine sees them. */
 const variables =
   'NODE_OPTIONS=--import=/opt/verbatim/out/test/networks/kill-at-new-step.js VERBATIM_TEST_STEPS=/root/steps';
 
-t.test('manual: commands by ssh survive interruptions', { skip: skipReason() }, async (t) => {
+t.test('manual: commands by ssh survive interruptions', { skip: sshSkipReason() }, async (t) => {
   const site = await Site.create(t, { pages: ['docs/operations.md'], checkouts });
   const { administrator } = site;
   await installVerbatim(administrator);

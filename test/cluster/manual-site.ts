@@ -1,22 +1,15 @@
 /** The machines of an administrator and of the orderers, on which the blocks of the manual are run. */
-import { appendFileSync, copyFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
-import {
-  bootMachine,
-  type Checkouts,
-  type Machine,
-  skipReason as machinesSkipReason,
-} from '../networks/machines.ts';
+import { bootMachine, type Checkouts, type Machine, serveSsh } from '../networks/machines.ts';
 import { linesThatFail, readShellBlocks, type ShellBlock } from '../networks/manual-pages.ts';
 import { type Host, makeHosts } from '../support/network-namespaces.ts';
 import type { CommandResult } from '../support/programs.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
-
-const sshd = '/usr/sbin/sshd';
 
 export class Site {
   readonly #t: Test;
@@ -57,28 +50,6 @@ export class Site {
     for (const [name, text] of Object.entries(files)) writeFileSync(join(machine.home, name), text);
     this.#machines.set(host.address, machine);
     return machine;
-  }
-
-  /** Starts an sshd on the machine, with keys and a config of its own. It admits only the administrator. */
-  async serveSsh(machine: Machine): Promise<void> {
-    const { administrator } = this;
-    const makeKey = (file: string) =>
-      `mkdir -p .ssh; [ -e ${file} ] || ssh-keygen -q -t ed25519 -N '' -C '' -f ${file}; cat ${file}.pub`;
-    const { stdout: userKey } = await administrator.run(makeKey('.ssh/id_ed25519'));
-    const config = [
-      `ListenAddress ${machine.address}`,
-      'HostKey /root/.ssh/host',
-      'AuthenticationMethods publickey',
-      // The default takes many times as long.
-      'KexAlgorithms curve25519-sha256',
-    ];
-    const { code, stdout, stderr } = await machine.run(`set -e; ${makeKey('.ssh/host')}
-      echo '${userKey}' > .ssh/authorized_keys; echo '${config.join('\n')}' > /etc/sshd_config
-      useradd --system sshd; mkdir /run/sshd; ${sshd} -f /etc/sshd_config -E /var/log/sshd
-      until [ -s /run/sshd.pid ]; do ! grep 'Cannot bind' /var/log/sshd >&2 || exit 1; sleep 0.02; done`);
-    if (code !== 0) throw new Error(`sshd did not start on ${machine.address}: ${stderr}`);
-    const names = `${machine.address},h${machine.address.split('.').at(-1)}`;
-    appendFileSync(join(administrator.home, '.ssh/known_hosts'), `${names} ${stdout}`);
   }
 
   get administrator(): Machine {
@@ -183,12 +154,9 @@ export async function prepareMachine(site: Site, machine: Machine): Promise<Mach
   await site.pasteOn(machine, 2, 'Install', 1);
   // Each stop would take 5 s.
   await machine.run('echo VERBATIM_DRAIN_SECONDS=0 > /etc/default/verbatim');
-  await site.serveSsh(machine);
+  await serveSsh(machine, site.administrator);
   return machine;
 }
-
-/** Why the machines cannot be reached by ssh; false if they can. */
-export const skipReason = () => machinesSkipReason() || (!existsSync(sshd) && 'no sshd');
 
 export const atAdministrator = (site: Site, command: string) =>
   site.administrator.run(`verbatim ${command}`);

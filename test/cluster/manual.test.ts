@@ -3,7 +3,14 @@
  * them, it gives the commands the wrong conditions that they must detect.
  */
 import t, { type Test } from 'tap';
-import type { Machine } from '../networks/machines.ts';
+import {
+  type Machine,
+  outputOn,
+  serveSsh,
+  sshSkipReason,
+  untilLogged,
+} from '../networks/machines.ts';
+import { findMissing, isForGateways, readAlerts } from '../networks/monitoring-queries.ts';
 import {
   administer,
   atAdministrator,
@@ -12,10 +19,9 @@ import {
   prepareMachine,
   requireOrdering,
   Site,
-  skipReason,
 } from './manual-site.ts';
 
-const skip = skipReason();
+const skip = sshSkipReason('logrotate');
 const folder2 = '/var/lib/verbatim/orderer2';
 const filesOfRoot = 'find /var/lib/verbatim -user root';
 
@@ -27,7 +33,7 @@ async function install(t: Test, site: Site): Promise<void> {
   const { administrator, orderers } = site;
   await site.pasteOn(administrator, 2, 'Install', 1);
   for (const id of [1, 2]) await prepareMachine(site, site.orderer(id));
-  await site.serveSsh(site.orderer(3));
+  await serveSsh(site.orderer(3), administrator);
   t.match(await atAdministrator(site, 'network init --ssh root@h1 root@h2 root@h3 root@h4'), {
     code: 3,
     stderr: /^root@h3 cannot run.*\nssh .*root@h4: .*refused/,
@@ -52,9 +58,22 @@ async function install(t: Test, site: Site): Promise<void> {
     { stdout: /^$/ },
     'a changed file keeps its owner',
   );
+}
+
+async function rotateLog(t: Test, site: Site): Promise<void> {
+  const machine = site.orderer(2);
   await site.paste('Log rotation');
   await site.untilReady();
-  t.match(await site.orderer(2).run('cat /var/log/verbatim/*'), { stdout: /ready for clients/ });
+  t.match(await machine.run('cat /var/log/verbatim/*'), { stdout: /ready for clients/ });
+  const rotate = 'logrotate --force /etc/logrotate.d/verbatim';
+  // The first signal finds the file that systemd has created, and the others one of logrotate.
+  for (const command of ['systemctl kill --signal=HUP verbatim-orderer@2', rotate, rotate]) {
+    const result = await machine.run(`set -e; ${command}
+      until grep 'opened again' /var/log/verbatim/orderer2.log; do sleep 0.05; done`);
+    t.match(result, { code: 0, stdout: /log opened again/, stderr: /^$/ }, command);
+  }
+  const files = 'orderer2.log\norderer2.log.1\norderer2.log.2.gz\n';
+  t.equal(await outputOn(machine, 'ls /var/log/verbatim'), files, 'the log is rotated');
 }
 
 async function checkFolderCommands(t: Test, site: Site): Promise<void> {
@@ -153,7 +172,7 @@ async function addAndRemove(t: Test, site: Site): Promise<Machine> {
   await requireOrdering(t, site, 'with five');
   await site.paste('Remove');
   site.orderers.delete(5);
-  t.match(await machine.run('systemctl is-active verbatim-orderer@5'), { code: 1 });
+  t.match(await machine.run('systemctl is-active verbatim-orderer@5'), { stdout: /^inactive/ });
   return machine;
 }
 
@@ -166,6 +185,16 @@ async function installGateway(t: Test, site: Site, machine: Machine): Promise<vo
     until verbatim coordination ls /; do systemctl is-active verbatim-gateway || exit 1; sleep 0.5; done
     verbatim coordination create /greeting hello`);
   t.match(created, { code: 0 }, 'a gateway serves');
+
+  const metrics = await outputOn(machine, 'curl -sSf localhost:9181/metrics');
+  // This one has a value only with TLS for clients.
+  const expiry = 'verbatim_gateway_certificate_expiry_timestamp_seconds';
+  t.match(metrics, `# TYPE ${expiry} `);
+  const series = [...metrics.match(/^verbatim_\S+/gm)!, expiry];
+  for (const { expr, annotations } of readAlerts().filter(isForGateways))
+    t.strictSame(findMissing(expr, annotations.summary, series), [], expr);
+  await outputOn(machine, 'systemctl stop verbatim-gateway');
+  await untilLogged(machine, 'verbatim-gateway', 'Deactivated successfully');
   await machine.lose();
 }
 
@@ -173,7 +202,7 @@ async function move(t: Test, site: Site): Promise<void> {
   const earlier = site.orderer(2);
   site.orderers.set(2, await prepareMachine(site, await site.boot(6)));
   await site.paste('Move');
-  t.match(await earlier.run('systemctl is-active verbatim-orderer@2'), { code: 1 });
+  t.match(await earlier.run('systemctl is-active verbatim-orderer@2'), { stdout: /^inactive/ });
   await requireOrdering(t, site, 'with the moved orderer');
 }
 
@@ -225,11 +254,17 @@ t.test('manual: the steps for one owner work as pasted', { skip }, async (t) => 
   const pages = ['docs/operations.md', 'docs/backup.md', 'docs/coordination-deployment.md'];
   const site = await Site.create(t, { pages, checkouts });
   await install(t, site);
+  await rotateLog(t, site);
   await checkFolderCommands(t, site);
   await site.paste('Channels');
   await rekey(t, site);
   await replace(t, site);
-  await installGateway(t, site, await addAndRemove(t, site));
+  const spare = await addAndRemove(t, site);
+  // The unit waits 5 s before it starts the orderer again, so the gateway is installed meanwhile.
+  await outputOn(site.orderer(3), 'systemctl kill --signal=KILL verbatim-orderer@3');
+  await installGateway(t, site, spare);
+  await untilLogged(site.orderer(3), 'verbatim-orderer@3', 'restart counter is at 1');
+  await site.untilReady();
   await backUpAndRestore(t, site);
   await move(t, site);
   await loseMachines(t, site);

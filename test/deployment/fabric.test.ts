@@ -1,15 +1,22 @@
 /**
  * One Fabric network whose orderers are deployed in all three ways: orderer 1 from the image
  * `fabric-orderer` with the variables and mounts that Fabric's test-network uses, orderers 2 and 3 as
- * pods of the chart, and orderer 4 with the command of the unit.
+ * pods of the chart, and orderer 4 as the unit of a machine.
  */
-import { chmodSync, chownSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { ordererFolder } from '../../cli/fabric/home.ts';
 import { verbatim } from '../networks/command-line.ts';
+import {
+  bootMachine,
+  skipReason as machinesSkipReason,
+  outputOn,
+  untilLogged,
+} from '../networks/machines.ts';
 import { makeHosts } from '../support/network-namespaces.ts';
-import { outputOf, readProjectFile, run, skipReason } from '../support/programs.ts';
+import { outputOf, run, skipReason } from '../support/programs.ts';
+import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/until.ts';
 import { type Manifest, render } from './chart.ts';
@@ -21,7 +28,6 @@ import {
   runRedirected,
   startContainer,
 } from './containers.ts';
-import { commandOf, valuesOf } from './unit-file.ts';
 
 const tls = '/var/hyperledger/orderer/tls';
 const testNetworkVariables = {
@@ -49,7 +55,7 @@ const testNetworkVariables = {
 
 t.test(
   'Fabric: orderers of the image, the chart and the unit order together',
-  { skip: skipReason('helm', 'containers', 'curl') },
+  { skip: skipReason('helm', 'containers', 'curl') || machinesSkipReason() },
   async (t) => {
     const [folder, hosts] = [await makeTempFolder(t), await makeHosts(t, 4)];
     const outside = hosts[4]!.commandPrefix;
@@ -111,21 +117,23 @@ t.test(
       t.match(await runContainer(containerOf(id, pod.initContainers[0])), { code: 0 });
     }
 
-    const unit = readProjectFile('deploy/systemd/verbatim-fabric-orderer@.service');
-    const [writable] = valuesOf(unit, 'ReadWritePaths') as [string];
-    await outputOf(['chown', '-R', `${user}:${user}`, ordererFolder(home, 4)]);
-    const service: Container = {
-      application,
-      host: hosts[3],
-      command: commandOf(unit),
-      environment: Object.fromEntries(valuesOf(unit, 'Environment').map((one) => one.split('='))),
-      mounts: [{ source: ordererFolder(home, 4), target: writable }],
-    };
+    const machine = await bootMachine(t, hosts[3]!, folder, { verbatim: root });
+    const unit = 'verbatim-fabric-orderer@o4';
+    const installed = join(machine.disk, 'var/lib/verbatim-fabric/o4');
+    cpSync(ordererFolder(home, 4), installed, { recursive: true });
+    await outputOn(
+      machine,
+      `useradd --system verbatim
+      chown -R verbatim: /var/lib/verbatim-fabric
+      cp /opt/verbatim/deploy/systemd/verbatim-fabric-orderer@.service /etc/systemd/system/
+      systemctl enable --now ${unit}`,
+    );
 
-    const running = [standIn, containerOf(2, orderer), containerOf(3, orderer), service].map(
-      (container) => startContainer(t, container),
+    const running = [standIn, containerOf(2, orderer), containerOf(3, orderer)].map((container) =>
+      startContainer(t, container),
     );
     await until(() => running.every(({ log }) => log().includes('Beginning to serve requests')));
+    await untilLogged(machine, unit, 'Beginning to serve requests');
     const curl = (...words: string[]) => run([...outside, 'curl', '-sf', ...words]);
     const passes = async (probe: string): Promise<boolean> => {
       const { path, port } = orderer[probe].httpGet;
@@ -151,7 +159,9 @@ t.test(
       const backup = { ...container, command: ['verbatim', 'backup', '-'] };
       t.match(await runRedirected(backup, '>', backupFile), { code: 0 });
     }
-    t.strictSame(await Promise.all(running.map(({ stop }) => stop())), [0, 0, 0, 0]);
+    t.strictSame(await Promise.all(running.map(({ stop }) => stop())), [0, 0, 0]);
+    await outputOn(machine, `systemctl stop ${unit}`);
+    await untilLogged(machine, unit, 'Deactivated successfully');
     t.ok(existsSync(join(folder, 'ledger1/mychannel')), 'the ledger is in the volume');
     const restore = 'verbatim restore --home /var/lib/verbatim/ledger -'.split(' ');
     const { mounts } = containerOf(3, orderer);

@@ -1,18 +1,12 @@
-/** The files of `deploy/systemd/`, against systemd's own checks and the real logrotate. */
-import { spawn } from 'node:child_process';
-import { existsSync, mkdirSync, openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+/** The files of `deploy/systemd/`, against the image and systemd's own checks. The tests with machines run them. */
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { version } from '../../base/version.ts';
 import { nodeOptions } from '../../cli/machine/launch.ts';
-import { ordererHome } from '../../cli/network/home.ts';
-import { ordererProgram } from '../../cli/network/orderers.ts';
 import { readProjectFile, run, skipReason } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { until } from '../support/until.ts';
 import { image } from './containers.ts';
-import { createOrderers, hostOf, metricsPort } from './orderers.ts';
-import { commandOf } from './unit-file.ts';
 
 const unit = readProjectFile('deploy/systemd/verbatim-orderer@.service');
 const fabricUnit = readProjectFile('deploy/systemd/verbatim-fabric-orderer@.service');
@@ -21,8 +15,8 @@ t.test('unit and image: they start Node with the options of launch.ts', async (t
   const shell = image.command.slice(0, 4);
   const options = nodeOptions.filter((option) => option !== '--disable-sigusr1');
   t.strictSame(image.command, [...shell, ...options, '/opt/verbatim/out/orderer/main.js']);
-  t.strictSame(commandOf(unit).slice(1, -2), image.command.slice(1));
-  t.strictSame(commandOf(fabricUnit).slice(1, -2), image.command.slice(1, -1));
+  const start = `-c '${shell[2]!.replaceAll('$', '$$$$')}' \\\n  node ${options.join(' ')} /opt/verbatim/`;
+  for (const text of [unit, fabricUnit]) t.match(text, start);
   t.match(readProjectFile('deploy/container/verbatim.sh'), shell[2]);
   for (const part of [shell[2], options.join(' ')])
     for (const name of ['orderer', 'member'])
@@ -50,7 +44,7 @@ t.test('unit and image: Node gets --disable-sigusr1 if it knows that option', as
   };
   for (const [check, stdout] of Object.entries(versions)) {
     writeFileSync(join(folder, 'node'), `#!/bin/sh\n${check}\necho "$@"\n`, { mode: 0o755 });
-    const command = ['env', `PATH=${folder}`, ...commandOf(unit).slice(0, 4), 'main.js'];
+    const command = ['env', `PATH=${folder}`, '/bin/sh', ...image.command.slice(1, 4), 'main.js'];
     t.strictSame(await run(command), { code: 0, stdout, stderr: '' });
   }
 });
@@ -85,35 +79,3 @@ t.test('units: they are valid and confined', { skip: skipReason('systemd-analyze
     t.match(await run(security), { code: 0 }, 'exposure of at most 2.0');
   }
 });
-
-t.test(
-  'logrotate: the log continues in a new file',
-  { skip: skipReason('logrotate') },
-  async (t) => {
-    const { folder, home } = await createOrderers(t);
-    const logs = join(folder, 'logs');
-    mkdirSync(logs, { mode: 0o750 });
-    const log = join(logs, 'orderer1.log');
-    const output = openSync(log, 'a');
-    const orderer = spawn(process.execPath, [ordererProgram, '--home', ordererHome(home, 1)], {
-      env: { VERBATIM_OPERATIONS_LISTEN: `${hostOf(1)}:${metricsPort}` },
-      stdio: ['ignore', output, output],
-    });
-    t.teardown(() => orderer.kill('SIGKILL'));
-    const hasLine = (text: string) => existsSync(log) && readFileSync(log, 'utf8').includes(text);
-    await until(() => hasLine('ready for clients'));
-
-    const config = join(folder, 'logrotate.conf');
-    const adapted = readProjectFile('deploy/systemd/logrotate.conf')
-      .replace('/var/log/verbatim', logs)
-      .replace(' verbatim verbatim', '')
-      .replace(/systemctl kill --signal=HUP .*/, `kill -HUP ${orderer.pid}`);
-    writeFileSync(config, adapted, { mode: 0o644 });
-    for (const _ of [1, 2]) {
-      const result = await run(['logrotate', '--force', '--state', join(folder, 'state'), config]);
-      t.match(result, { code: 0, stderr: /^$/ });
-      await until(() => hasLine('log opened again'));
-    }
-    t.strictSame(readdirSync(logs).sort(), ['orderer1.log', 'orderer1.log.1', 'orderer1.log.2.gz']);
-  },
-);

@@ -1,20 +1,30 @@
 /**
- * Machines for the steps of the manual: hosts of `network-namespaces.ts` with their own processes,
- * users, `/etc`, `/opt`, `/var/lib` and `/root`. The programs are those of this machine, except for
- * `systemctl.sh`. They know 10.0.0.1 as `h1` and `a.example`, and so on up to 10.0.0.6. Needs root.
+ * Machines for the steps of the manual: hosts of `network-namespaces.ts` that boot a real systemd, with journald. Each
+ * has a disk of its own, which is a folder, and sees of this machine only `/usr` and the checkouts, both read-only. They
+ * know 10.0.0.1 as `h1` and `a.example`, and so on up to 10.0.0.6. `machine.sh` builds them. Needs root.
  */
 import { spawn, spawnSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, realpathSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { Test } from 'tap';
 import { type Host, skipReason as namespacesSkipReason } from '../support/network-namespaces.ts';
-import type { CommandResult } from '../support/programs.ts';
+import { type CommandResult, skipReason as programsSkipReason } from '../support/programs.ts';
 import { root } from '../support/sources.ts';
 
 export type Machine = {
   readonly address: string;
+  /** The machine's `/`, as this process sees it. */
+  readonly disk: string;
   /** The home of root, as this process sees it. */
   readonly home: string;
   /**
@@ -22,6 +32,8 @@ export type Machine = {
    * continues after a failure. `failedLines`: the numbers of the lines that failed, from 1.
    */
   run(script: string): Promise<CommandResult & { readonly failedLines: readonly number[] }>;
+  /** Ends all its processes at once, and boots from the same disk, with a new boot ID. */
+  reboot(): Promise<void>;
   /** Ends all its processes at once, and takes it off the network. */
   lose(): Promise<void>;
 };
@@ -31,90 +43,154 @@ export type Checkouts = Readonly<Record<string, string>>;
 
 const environment = { PATH: '/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root' };
 
-/** Why the machines are not available; false if they are. */
-export function skipReason(): string | false {
-  if (process.getuid?.() !== 0) return 'machines with their own users need root';
-  const script = 'command -v useradd && command -v setpriv && mount -t tmpfs none /opt';
-  const args = ['--mount', '--pid', '--fork', '--mount-proc', 'bash', '-c', script];
-  const { status } = spawnSync('unshare', args, { env: environment });
-  return status === 0 ? namespacesSkipReason() : 'no mount namespaces, useradd or setpriv';
+/** The folder of this process in the cgroups of version 2. A system with version 1 has these too, without controllers. */
+function findOwnCgroup(): string | undefined {
+  const mountPoint = /^\S+ (\S+) cgroup2 rw/m.exec(readFileSync('/proc/mounts', 'utf8'))?.[1];
+  const path = /^0::(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1];
+  return mountPoint && path && join(mountPoint, path);
 }
 
-/** The first process of a machine. Its arguments: Node.js, `systemctl.sh`, then name and path of each checkout. */
-const boot = `
-set -e
-umask 022
-mkdir -p etc/{default,logrotate.d,systemd/system} opt run root usr/local/bin var/{lib,log}
-for name in alternatives ld.so.cache login.defs; do [ ! -e /etc/$name ] || cp -a /etc/$name etc/; done
-echo root:x:0:0::/root:/bin/bash > etc/passwd
-echo root:x:0: > etc/group
-echo 127.0.0.1 localhost > etc/hosts
-i=0; for name in a b c d e f; do echo 10.0.0.$((++i)) h$i $name.example; done >> etc/hosts
-touch usr/local/bin/node root/.variables
-mount --bind "$1" usr/local/bin/node
-install "$2" usr/local/bin/systemctl
-shift 2
-while [ $# -gt 0 ]; do
-  mkdir opt/$1
-  mount --bind -o ro "$2" opt/$1
-  [ ! -e opt/$1/.verbatim ] || mount -t tmpfs none opt/$1/.verbatim
-  shift 2
-done
-for path in etc opt run usr/local/bin var/lib var/log root; do mount --no-canonicalize --rbind $path /$path; done
-echo
-# As the first process, it collects the processes that have exited.
-sleep infinity & while wait; do :; done`;
+/** Why the machines are not available, or lack one of these programs; false if they are. */
+export function skipReason(...programs: readonly string[]): string | false {
+  if (process.getuid?.() !== 0) return 'machines with their own users need root';
+  const reason =
+    programsSkipReason('systemctl', 'useradd', 'setpriv', ...programs) || namespacesSkipReason();
+  if (reason) return reason;
+  const cgroup = findOwnCgroup();
+  if (!cgroup || !existsSync(cgroup)) return 'systemd needs writable cgroups of version 2';
+  const script = `mount -t tmpfs none /opt; cd /opt; mknod null c 1 3; : > null; mkdir old
+    for type in proc sysfs cgroup2; do mount -t $type -o ro --mkdir none $type; done; pivot_root . old`;
+  const args = [...'--mount --pid --net --uts --ipc --cgroup --fork sh -ec'.split(' '), script];
+  const { status, stderr } = spawnSync('unshare', args, { env: environment });
+  return status !== 0 && `this system refuses what a machine needs: ${stderr}`.trim();
+}
 
-/** `parent`: a temporary folder for its files, which must exist until the machine has ended. */
+/** Why the machines cannot serve ssh; false if they can. */
+export const sshSkipReason = (...programs: readonly string[]) =>
+  skipReason('ssh', 'sshd', 'sudo', ...programs);
+
+async function runScript(pid: string, script: string): ReturnType<Machine['run']> {
+  // On one line, so that the lines of the script keep their numbers.
+  const traps = `trap 'echo "failed line $LINENO" >&2' ERR; trap 'export -p > ~/.variables.$$; mv ~/.variables{.$$,}' EXIT`;
+  const shell = ['bash', '-c', `umask 022; . ~/.variables; cd; ${traps}; ${script}`];
+  const child = spawn('nsenter', ['--target', pid, '--all', ...shell], { env: environment });
+  child.stdin.end();
+  const code = new Promise<number | null>((resolve) => child.on('close', resolve));
+  const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr)]);
+  const failures = [...stderr.matchAll(/^failed line (\d+)$/gm)];
+  const failedLines = [...new Set(failures.map(([, line]) => Number(line)))];
+  return { code: await code, stdout, stderr, failedLines };
+}
+
+/** Returns the output of a script in which every line must succeed. */
+export async function outputOn(machine: Pick<Machine, 'run'>, script: string): Promise<string> {
+  const { code, failedLines, stdout, stderr } = await machine.run(script);
+  if (code === 0 && failedLines.length === 0) return stdout;
+  throw new Error(`${script}\n${stdout}${stderr}`);
+}
+
+/** Resolves when systemd has started the enabled units. */
+async function powerOn(t: Test, host: Host, disk: string, checkouts: Checkouts) {
+  const number = host.address.split('.').at(-1);
+  const args = [
+    join(root, 'test/networks/machine.sh'),
+    join(findOwnCgroup()!, `verbatim-machine-${randomUUID()}`),
+    host.commandPrefix[1]!.replace('--net=', ''),
+    `h${number}`,
+    realpathSync(process.execPath),
+    ...Object.entries(checkouts).flat(),
+  ];
+  // The runner kills the process group of an interrupted test. The script must outlive that, to remove the cgroups.
+  const keeper = spawn('bash', args, { cwd: disk, env: environment, detached: true });
+  const [errors, closed] = [text(keeper.stderr), once(keeper, 'close')];
+  let isOn = true;
+  void closed.then(() => (isOn = false));
+  const powerOff = async (): Promise<void> => {
+    keeper.stdin.destroy();
+    await closed;
+  };
+  t.teardown(powerOff);
+  const [output] = await Promise.race([once(keeper.stdout, 'data'), closed.then(() => [])]);
+  if (output === undefined) throw new Error(`${host.address} did not boot: ${await errors}`);
+  const run = async (script: string) => {
+    // Another process may have the ID by now, and the script would run outside of any machine.
+    if (!isOn) throw new Error(`${host.address} is off, and cannot run: ${script}`);
+    return runScript(`${output}`.trim(), script);
+  };
+  await outputOn(
+    { run },
+    `until [ -S /run/systemd/private ]; do sleep 0.02; done
+    systemctl is-system-running --wait || { journalctl; exit 1; }`,
+  );
+  return { run, powerOff };
+}
+
+/** `parent`: a temporary folder for its disk, which must exist until the machine has ended. */
 export async function bootMachine(
   t: Test,
   host: Host,
   parent: string,
   checkouts: Checkouts,
 ): Promise<Machine> {
-  const folder = mkdtempSync(join(parent, `${host.address}-`));
-  const [nsenter, network] = host.commandPrefix as [string, string];
-  const unshare = 'unshare --mount --pid --fork --kill-child --mount-proc bash -c'.split(' ');
-  const files = [realpathSync(process.execPath), join(root, 'test/support/systemctl.sh')];
-  const args = [network, ...unshare, boot, 'boot', ...files, ...Object.entries(checkouts).flat()];
-  const holder = spawn(nsenter, args, {
-    cwd: folder,
-    env: environment,
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  // The output closes when the last process of the machine has ended.
-  const closed = once(holder, 'close');
-  const end = async (): Promise<void> => {
-    holder.kill('SIGKILL');
-    await closed;
-  };
-  t.teardown(end);
-  const hasBooted = await Promise.race([once(holder.stdout, 'data'), closed.then(() => false)]);
-  if (!hasBooted) throw new Error(`the machine ${host.address} did not boot`);
+  const disk = mkdtempSync(join(parent, `${host.address}-`));
   host.setLink('up');
-  const namespaces = [
-    network,
-    `--mount=/proc/${holder.pid}/ns/mnt`,
-    `--pid=/proc/${holder.pid}/ns/pid_for_children`,
-  ];
+  let system = await powerOn(t, host, disk, checkouts);
   return {
     address: host.address,
-    home: join(folder, 'root'),
-    async run(script) {
-      // On one line, so that the lines of the script keep their numbers.
-      const traps = `trap 'echo "failed line $LINENO" >&2' ERR; trap 'export -p > ~/.variables.$$; mv ~/.variables{.$$,}' EXIT`;
-      const shell = ['bash', '-c', `umask 022; . ~/.variables; cd; ${traps}; ${script}`];
-      const child = spawn(nsenter, [...namespaces, ...shell], { env: environment });
-      child.stdin.end();
-      const code = new Promise<number | null>((resolve) => child.on('close', resolve));
-      const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr)]);
-      const failures = [...stderr.matchAll(/^failed line (\d+)$/gm)];
-      const failedLines = [...new Set(failures.map(([, line]) => Number(line)))];
-      return { code: await code, stdout, stderr, failedLines };
+    disk,
+    home: join(disk, 'root'),
+    run: (script) => system.run(script),
+    async reboot() {
+      await system.powerOff();
+      system = await powerOn(t, host, disk, checkouts);
     },
     async lose() {
       host.setLink('down');
-      await end();
+      await system.powerOff();
     },
   };
+}
+
+/** Waits until the unit's journal has this text so many times, since the last boot. Throws if the unit has failed for good. */
+export async function untilLogged(machine: Machine, unit: string, words: string, times = 1) {
+  await outputOn(
+    machine,
+    `until [ "$(journalctl --unit ${unit} | grep -cF '${words}' || :)" -ge ${times} ]; do
+      if systemctl is-failed --quiet ${unit}; then journalctl --unit ${unit}; exit 1; fi
+      sleep 0.1
+    done`,
+  );
+}
+
+/**
+ * Starts sshd on `server`, with keys of its own. It admits root of `client`: as `root`, and as the user `admin`, who may
+ * use sudo without a password.
+ */
+export async function serveSsh(server: Machine, client: Machine): Promise<void> {
+  const makeKey = (file: string) =>
+    `[ -e ${file} ] || ssh-keygen -q -t ed25519 -N '' -C '' -f ${file}; cat ${file}.pub`;
+  const userKey = await outputOn(client, `mkdir -p .ssh; ${makeKey('.ssh/id_ed25519')}`);
+  const files = {
+    'ssh/authorized_keys': [userKey],
+    'ssh/sshd_config': [
+      'HostKey /etc/ssh/host_key',
+      'AuthorizedKeysFile /etc/ssh/authorized_keys',
+      'AuthenticationMethods publickey',
+      // The default takes many times as long.
+      'KexAlgorithms curve25519-sha256',
+    ],
+    sudoers: [`Defaults secure_path=${environment.PATH}`, 'admin ALL=(ALL) NOPASSWD: ALL'],
+    'pam.d/sudo': ['auth', 'account', 'session'].map((type) => `${type} required pam_permit.so`),
+  };
+  for (const [name, lines] of Object.entries(files))
+    writeFileSync(join(server.disk, 'etc', name), `${lines.join('\n')}\n`, { mode: 0o644 });
+  const hostKey = await outputOn(
+    server,
+    `${makeKey('/etc/ssh/host_key')}
+    useradd --system sshd
+    useradd --create-home --password '*' admin
+    systemctl enable --quiet --now sshd || { journalctl --unit sshd; exit 1; }`,
+  );
+  const names = `${server.address},h${server.address.split('.').at(-1)}`;
+  appendFileSync(join(client.home, '.ssh/known_hosts'), `${names} ${hostKey}`);
 }
