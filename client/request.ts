@@ -77,8 +77,12 @@ export type FetchInit = {
 /** The part of `fetch` that the client uses. */
 export type Fetch = (url: string, init: FetchInit) => Promise<Response>;
 
-/** Looks `fetch` up for each request, and calls it as a browser requires: not as a method. */
-export const globalFetch: Fetch = (url, init) => fetch(url, init as RequestInit);
+/**
+ * Looks `fetch` up for each request, and calls it as a browser requires: not as a method. The header tells an orderer that
+ * this is no web page, for which browsers drop it. Node 26 adds it by itself only for HTTPS and loopback.
+ */
+export const globalFetch: Fetch = (url, init) =>
+  fetch(url, { ...init, headers: { ...init.headers, 'sec-fetch-mode': 'cors' } } as RequestInit);
 
 let chosenFetch = globalFetch;
 

@@ -2,8 +2,14 @@
  * Tests which web pages may use an orderer. The headers are those that Chromium 156 sends: none of
  * `Sec-Fetch-*` to a URL that is neither HTTPS nor loopback.
  */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import t from 'tap';
+import { BrowserAccess } from '../../api/http/browser-access.ts';
 import { buildServer } from '../../api/rest/server.ts';
+import { createAgentFetch } from '../../client/agent-fetch.ts';
+import { globalFetch } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { FakePort } from '../support/fake-port.ts';
 
@@ -76,6 +82,19 @@ t.test('browser access: other clients may use any host name', async (t) => {
       t.equal((await post({ host, ...headers })).statusCode, 200, `${name}: ${host}`);
     }
   }
+});
+
+t.test('browser access: our client may use any host name without TLS', async (t) => {
+  const access = new BrowserAccess({});
+  const server = createServer(({ method, headers }, response) =>
+    response.end(access.check({ method, headers: { ...headers, host: 'ledger.svc' } })?.code),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.teardown(() => server.close());
+  // `fetch` does not see that this address is on loopback.
+  const url = `http://[::ffff:127.0.0.1]:${(server.address() as AddressInfo).port}`;
+  for (const send of [globalFetch, createAgentFetch('manual', {})])
+    t.equal(await (await send(url, {})).text(), '');
 });
 
 t.test('browser access: pages of the orderer itself, under its known names', async (t) => {
