@@ -13,10 +13,11 @@ import {
 import { capability, newChannelGroup, newGroup } from '../fabric/new-group.ts';
 import { empty } from '../protobuf.ts';
 import { encodeMessage } from '../protobuf-messages.ts';
+import type { Choices } from './choice-fields.ts';
 import type { ChannelConfig } from './config.ts';
 import { type ConsenterEntry, encodeConsenters } from './membership.ts';
 import { anyonePolicy, majorityPolicy, signaturePolicy } from './policy.ts';
-import { batchSizeOf, encodeConsensusMetadata, type PreviousSettings } from './settings.ts';
+import { batchSizeOf, encodeConsensusMetadata } from './settings.ts';
 
 export type ConfigContent = Pick<
   ChannelConfig,
@@ -24,14 +25,14 @@ export type ConfigContent = Pick<
 > & { readonly consenters: readonly ConsenterEntry[] };
 
 /** `previous`: the settings of the config before it, if an update may change them. */
-export function encodeConfig(config: ConfigContent, previous?: PreviousSettings): Uint8Array {
+export function encodeConfig(config: ConfigContent, previous?: Choices): Uint8Array {
   return encodeTree({
     sequence: config.sequence,
     channelGroup: channelGroup(config, previous),
   });
 }
 
-function channelGroup(config: ConfigContent, previous: PreviousSettings | undefined): ConfigGroup {
+function channelGroup(config: ConfigContent, previous: Choices | undefined): ConfigGroup {
   const policies = {
     Admins: majorityPolicy(config.administrators),
     Readers: anyonePolicy,
@@ -44,7 +45,7 @@ function channelGroup(config: ConfigContent, previous: PreviousSettings | undefi
 
 function ordererGroup(
   { consenters, settings, spares = [], consortium }: ConfigContent,
-  previous: PreviousSettings | undefined,
+  previous: Choices | undefined,
   policies: Record<string, Policy>,
 ): ConfigGroup {
   const metadata = encodeConsensusMetadata(settings, previous);

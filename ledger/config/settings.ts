@@ -1,13 +1,11 @@
 /** The channel settings: limits and intervals that all orderers of a channel share. */
 
 import { blockEnvelopesLimit } from '../block.ts';
-import { hasFastPath, withFastPath } from '../fabric/fast-path-field.ts';
 import { type FaultModelName, faultModelNames } from '../fault-model.ts';
 import { concat, getUint, uintField } from '../protobuf.ts';
 import type { Fields } from '../protobuf-messages.ts';
-import { statedFaultModel, withFaultModel } from './fault-model-field.ts';
+import { type Choices, encodeChoices, readChoices } from './choice-fields.ts';
 import { blockBytesLimit, contentBytesMax, settingFields } from './limits.ts';
-import { readSwitches, type Switches, withSwitches } from './switch-fields.ts';
 
 export type ChannelSettings = {
   /**
@@ -72,9 +70,6 @@ export type ChannelSettings = {
   readonly hardened: boolean;
 };
 
-/** The settings whose encoding depends on their values in the config before. */
-export type PreviousSettings = Pick<ChannelSettings, 'faultModel'> & Switches;
-
 const mebibyte = 1024 * 1024;
 
 /** Bytes reserved for the batch header, if a batch contains a single envelope. */
@@ -104,27 +99,18 @@ export const defaultSettings: ChannelSettings = {
   hardened: false,
 };
 
-const verifyField = 1010;
-const verifyAll = 1;
-const pruningField = 1011;
-const pruningAllowed = 1;
-
 /**
  * Encodes Verbatim's part of ConsensusType.metadata. It contains every setting, so that changed
  * defaults do not affect existing channels. `previous`: the settings of the config before it.
  */
 export function encodeConsensusMetadata(
   settings: ChannelSettings,
-  previous: PreviousSettings = settings,
+  previous: Choices = settings,
 ): Uint8Array {
-  const metadata = concat([
+  return concat([
     ...settingFields.map(([name, number]) => uintField(number, settings[name])),
-    uintField(verifyField, settings.verify === 'all' ? verifyAll : 0),
-    uintField(pruningField, settings.pruning === 'allowed' ? pruningAllowed : 0),
+    ...encodeChoices(settings, previous),
   ]);
-  const withPath = withFastPath(metadata, settings.fastPath);
-  const withModel = withFaultModel(withPath, settings.faultModel, previous.faultModel);
-  return withSwitches(withModel, settings, previous);
 }
 
 export const batchSizeOf = (settings: ChannelSettings): Fields<'BatchSize'> => ({
@@ -143,22 +129,16 @@ export function readSettings(
     blockEnvelopesMax: Math.min(maxMessageCount, blockEnvelopesLimit),
     blockBytesMax: absoluteMaxBytes,
     blockBytesPreferred: preferredMaxBytes,
-    ...readMetadata(metadata),
-    faultModel: statedFaultModel(metadata) ?? 'byzantine',
-    ...readSwitches(metadata),
+    ...readNumbers(metadata),
+    ...readChoices(metadata),
     writers,
   });
 }
 
-/** Reads Verbatim's part of ConsensusType.metadata. Channels that Fabric's tools made have none. */
-function readMetadata(metadata: Uint8Array): Partial<ChannelSettings> {
+/** Reads the limits in ConsensusType.metadata. Channels that Fabric's tools made have none. */
+function readNumbers(metadata: Uint8Array): Partial<ChannelSettings> {
   const values = settingFields.map(([name, number]) => [name, getUint(metadata, number)] as const);
-  return {
-    ...Object.fromEntries(values.filter(([, value]) => value > 0)),
-    verify: getUint(metadata, verifyField) === verifyAll ? 'all' : 'weak-quorum',
-    pruning: getUint(metadata, pruningField) === pruningAllowed ? 'allowed' : 'forbidden',
-    fastPath: hasFastPath(metadata),
-  };
+  return Object.fromEntries(values.filter(([, value]) => value > 0));
 }
 
 /** No decided block has more bytes of envelopes. One batch may exceed the preferred size, and is then alone in its block. */
@@ -185,7 +165,8 @@ export function fabricSettings(
     batchBytesMax,
     blockBytesMax,
     blockBytesPreferred: Math.min(preferredMaxBytes, contentBytesMax, blockBytesMax),
-    ...readMetadata(metadata),
+    ...readNumbers(metadata),
+    ...readChoices(metadata, ['verify', 'pruning', 'fastPath']),
     ...stated,
   });
 }

@@ -4,7 +4,7 @@
  */
 import { getUint, withUintField } from '../protobuf.ts';
 
-const fastPathField = 1012;
+export const fastPathField = 1012;
 const fastPathOn = 1;
 
 export const hasFastPath = (metadata: Uint8Array): boolean =>

@@ -36,6 +36,7 @@ import {
   identityPem,
   type Purpose,
 } from '../config/approval.ts';
+import { droppedChoiceError } from '../config/choice-fields.ts';
 import {
   type ChannelConfig,
   type ConfigRejection,
@@ -49,10 +50,8 @@ import {
   timeOfBlock,
 } from '../config/config.ts';
 import { type ConfigContent, encodeConfig } from '../config/encode-config.ts';
-import { droppedFaultModelError } from '../config/fault-model-field.ts';
 import type { Consenter, ConsenterEntry } from '../config/membership.ts';
 import type { ChannelSettings } from '../config/settings.ts';
-import { droppedSwitchError } from '../config/switch-fields.ts';
 import { checkRestartInterval, checkTransition, restartNonceBytes } from '../config/transition.ts';
 import {
   type EnvelopeOptions,
@@ -184,9 +183,7 @@ function checkConfig(
       'only a proposal that all members approve makes a consortium',
     );
   const previous = currentConfig.settings;
-  const metadata = consensusMetadataOf(update.config);
-  const dropped =
-    droppedFaultModelError(metadata, previous.faultModel) ?? droppedSwitchError(metadata, previous);
+  const dropped = droppedChoiceError(consensusMetadataOf(update.config), previous);
   if (dropped !== undefined) return rejection('config-invalid', dropped);
   const canonical = { ...config, consenters: withPreviousRestarts(currentConfig, consenters) };
   if (!equalBytes(encodeConfig(canonical, previous), update.config)) {

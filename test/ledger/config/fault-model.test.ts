@@ -2,15 +2,15 @@
 import t from 'tap';
 import { headerHash, parseBlock } from '../../../ledger/block.ts';
 import { approve, encodeStatement } from '../../../ledger/config/approval.ts';
+import { readChoices } from '../../../ledger/config/choice-fields.ts';
 import { consensusMetadataOf } from '../../../ledger/config/config.ts';
 import { encodeConfig } from '../../../ledger/config/encode-config.ts';
-import { statedFaultModel } from '../../../ledger/config/fault-model-field.ts';
 import { operatorRestartBlock } from '../../../ledger/config/operator-restart.ts';
 import { encodeUpdate, parseUpdate } from '../../../ledger/config/update-envelope.ts';
 import { type CounterEntry, formatCounter, parseCounter } from '../../../ledger/counters.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { faultModelNames } from '../../../ledger/fault-model.ts';
-import { uintField } from '../../../ledger/protobuf.ts';
+import { getUint, uintField } from '../../../ledger/protobuf.ts';
 import { parsePublicKey } from '../../../ledger/public-key.ts';
 import { restartRequest } from '../../../ledger/updates/update.ts';
 import { auditBlock } from '../../../ledger/verify/audit.ts';
@@ -27,7 +27,9 @@ const options = { ...envelopeOptions, channel: 'main' };
 const countersOf = ({ config }: ModelChain) =>
   config.consenters.map(({ counter }) => counter && formatCounter(counter));
 const modelStatedIn = (envelope: Uint8Array) =>
-  statedFaultModel(consensusMetadataOf(parseUpdate(envelope)!.config));
+  [undefined, 'byzantine', 'hybrid', 'crash'][
+    getUint(consensusMetadataOf(parseUpdate(envelope)!.config), 1013)
+  ];
 /** The three consenters, of which the first ones have these counters. */
 const withCounters = (...counters: readonly (CounterEntry | undefined)[]) =>
   three.map((member, index) =>
@@ -60,7 +62,7 @@ t.test('config: block 0 has the fault model, and counters only in hybrid', async
     }
   }
   t.throws(() => new ModelChain('raft' as 'crash', three), /byzantine, hybrid or crash/);
-  t.throws(() => statedFaultModel(uintField(1013, 4)), /value 4, unknown/);
+  t.throws(() => readChoices(uintField(1013, 4)), /value 4, unknown/);
 });
 
 t.test('config: hybrid needs a valid counter with its own key at each consenter', async (t) => {
@@ -108,7 +110,13 @@ t.test('config update: only the return to byzantine differs from earlier version
   }
   const restated = encodeConfig(
     { ...chain.config, sequence: 2 },
-    { faultModel: 'crash', strictBlocks: false, proofs: false, hardened: false },
+    {
+      ...chain.config.settings,
+      faultModel: 'crash',
+      strictBlocks: false,
+      proofs: false,
+      hardened: false,
+    },
   );
   t.match(chain.validate(approved(chain, restated)), { why: /not canonically encoded/ });
 });

@@ -1,9 +1,9 @@
 /** The fault model of a channel under Fabric's rules, and the counters in force. */
+
 import { createHash, generateKeyPairSync } from 'node:crypto';
 import t from 'tap';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import { channelConfig } from '../../../ledger/config/config.ts';
-import { withFaultModel } from '../../../ledger/config/fault-model-field.ts';
 import { encodeFirstBlock } from '../../../ledger/config/genesis.ts';
 import { type CounterEntry, formatCounter } from '../../../ledger/counters.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
@@ -18,6 +18,7 @@ import {
   unsignedRestartBlock,
 } from '../../../ledger/fabric/updates/restart-block.ts';
 import type { FaultModelName } from '../../../ledger/fault-model.ts';
+import { withUintField } from '../../../ledger/protobuf.ts';
 import { findWrappedHazard } from '../../../ledger/updates/proposed-update.ts';
 import { restartRequest, validateUpdate } from '../../../ledger/updates/update.ts';
 import { changed, channelName, consenter, ordererOrg, policy, read } from './test-channel.ts';
@@ -60,7 +61,8 @@ t.test('fault model: only the policy states it', async (t) => {
   t.match(config, { faultModel: { b: 2, quorum: 3 }, settings: { faultModel: 'hybrid' } });
   t.same(countersOf(config), counters.slice(0, 5));
   t.equal(config.consenters[4]?.identity, members[4]?.entry.identity);
-  const metadata = withFaultModel(raftMetadata(members.slice(0, 5)), 'crash');
+  // Under Verbatim's own rules, this field states the model crash.
+  const metadata = withUintField(raftMetadata(members.slice(0, 5)), 1013, 3);
   t.equal(modelOf(withType(raftOf(5), 'etcdraft', metadata)).name, 'byzantine');
 });
 
