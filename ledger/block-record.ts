@@ -30,7 +30,11 @@ export type CreatorName = { readonly fingerprint: Digest } | { readonly mspId: s
  * time is 0 for block 0 and the blocks of Fabric's own orderers.
  */
 export function readSignedValue([certificate = empty]: readonly Uint8Array[]) {
-  const value = getBytes(certificate, proto.Metadata.value);
+  return decodeSignedValue(getBytes(certificate, proto.Metadata.value));
+}
+
+/** The same for the signed value alone, a common.OrdererBlockMetadata. */
+export function decodeSignedValue(value: Uint8Array) {
   const lastConfigMessage = getBytes(value, proto.OrdererBlockMetadata.lastConfig);
   const lastConfig = getUint(lastConfigMessage, proto.LastConfig.index);
   const consenterMetadata = getBytes(value, proto.OrdererBlockMetadata.consenterMetadata);

@@ -7,8 +7,9 @@
  */
 
 import { allocateBytes, joinBytes } from './allocate-bytes.ts';
-import { type Block, hashData, headerHash } from './block.ts';
-import type { Crypto, Signer } from './crypto-interface.ts';
+import { type Block, encodeBlock, hashData, headerDer, headerHash } from './block.ts';
+import type { Crypto, PublicKey, Signer } from './crypto-interface.ts';
+import { epochNonce, readSignerHeader } from './epoch-nonce.ts';
 import {
   bytesField,
   bytesFieldLength,
@@ -143,9 +144,11 @@ export function signedBytes(
   return join([value, identifierHeader, headerDer]);
 }
 
+export type BlockSigner = SignerName & { readonly signer: Signer };
+
 /** Signs a block as a consenter. The signature also covers the identifier header. */
 export function signBlock(
-  consenter: SignerName & { readonly signer: Signer },
+  consenter: BlockSigner,
   nonce24: Uint8Array,
   value: Uint8Array,
   headerDer: Uint8Array,
@@ -261,12 +264,40 @@ function parseSignature(bytes: Uint8Array): BlockSignature | undefined {
       ? signatureHeader
       : reader.bytes(proto.MetadataSignature.identifierHeader);
   const identifier = new FieldReader(identifierHeader);
-  const isIdentity = namesIdentity(identifierHeader);
-  const consenter = isIdentity ? 0 : identifier.uint(proto.IdentifierHeader.identifier);
-  if (isIdentity) identifier.bytes(proto.SignatureHeader.creator);
-  identifier.bytes(proto.SignatureHeader.nonce);
+  const { id: consenter, creator } = readSignerHeader(identifier);
   // Each kind of header has its own field.
-  const isInRightField = isIdentity ? signatureHeader.length > 0 : signatureHeader.length === 0;
+  const isInRightField = creator ? signatureHeader.length > 0 : signatureHeader.length === 0;
   const isWellFormed = reader.isFinished && identifier.isFinished && isInRightField;
   return isWellFormed ? { consenter, identifierHeader, signature } : undefined;
+}
+
+/** As `signBlock`, for a block whose certificate is well-formed. `epoch`: the header hash of the config block in force. */
+export function signParsedBlock(
+  consenter: BlockSigner,
+  epoch: Uint8Array,
+  { header, metadata }: Block,
+): BlockSignature {
+  return signBlock(
+    consenter,
+    epochNonce(epoch),
+    parseCertificate(metadata)!.value,
+    headerDer(header),
+  );
+}
+
+/** Encodes a block with these signatures in place of those in its certificate, which is well-formed. */
+export function encodeSignedBlock(block: Block, signatures: readonly BlockSignature[]): Uint8Array {
+  const { value, lastConfig } = parseCertificate(block.metadata)!;
+  return encodeBlock({ ...block, metadata: certificateMetadata(value, signatures, lastConfig) });
+}
+
+/** The first signature in the name of this consenter, if it is valid. */
+export function findValidSignature(
+  consenter: SignerName & { readonly key: PublicKey },
+  header: BlockHeader,
+  { value, signatures }: Certificate,
+): BlockSignature | undefined {
+  const own = signatures.find((each) => isSignerHeader(consenter, each.identifierHeader));
+  const signed = own && signedBytes(value, own.identifierHeader, headerDer(header));
+  return signed && consenter.key.verify(signed, own.signature) ? own : undefined;
 }

@@ -55,6 +55,7 @@ import {
   FieldReader,
   fieldParts,
   fromUtf8,
+  getBytes,
   readVarint,
   textField,
   toUtf8,
@@ -86,6 +87,10 @@ export function parseEnvelope(bytes: Uint8Array): Envelope | undefined {
   if (!reader.isFinished || payload.length === 0 || signature.length === 0) return undefined;
   return { payload, signature };
 }
+
+/** Unlike `parseEnvelope`, it also reads envelopes without a signature, as that of block 0. Empty if there is no payload. */
+export const payloadOf = (envelope: Uint8Array): Uint8Array =>
+  getBytes(envelope, proto.Envelope.payload);
 
 export function encodeEnvelope(payload: Uint8Array, signature: Uint8Array): Uint8Array {
   return concat([

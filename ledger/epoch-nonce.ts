@@ -23,15 +23,19 @@ const label = toUtf8('epoch:');
 export const epochNonce = (epoch: Uint8Array): Uint8Array =>
   concat([label, epoch.subarray(0, nonceBytes - label.length)]);
 
-/** The nonce in a common.IdentifierHeader or a common.SignatureHeader. */
-export function nonceOf(signerHeader: Uint8Array): Uint8Array {
-  const fields = new FieldReader(signerHeader);
-  const isFirstField = fields.number === proto.SignatureHeader.creator;
-  if (isFirstField && fields.wireType === wireTypes.bytes)
-    fields.bytes(proto.SignatureHeader.creator);
-  else fields.uint(proto.IdentifierHeader.identifier);
-  return fields.bytes(proto.IdentifierHeader.nonce);
+/** Reads the fields of a common.IdentifierHeader, or of a common.SignatureHeader. Only the latter has a `creator`. */
+export function readSignerHeader(fields: FieldReader) {
+  const hasCreator =
+    fields.number === proto.SignatureHeader.creator && fields.wireType === wireTypes.bytes;
+  return {
+    creator: hasCreator ? fields.bytes(proto.SignatureHeader.creator) : undefined,
+    id: hasCreator ? 0 : fields.uint(proto.IdentifierHeader.identifier),
+    nonce: fields.bytes(proto.IdentifierHeader.nonce),
+  };
 }
+
+export const nonceOf = (signerHeader: Uint8Array): Uint8Array =>
+  readSignerHeader(new FieldReader(signerHeader)).nonce;
 
 export type NamedEpoch = 'this' | 'another' | 'none';
 

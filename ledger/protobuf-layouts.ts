@@ -181,6 +181,14 @@ export const layouts = {
   Version: { blockNum: uint(1), txNum: uint(2) },
 
   // Verbatim's own messages
+  /** Further fields of a Consenter, which Fabric ignores. */
+  ConsenterAdditions: {
+    lastRestart: message(1001, 'Restart'),
+    counter: message(1002, 'Counter'),
+    addresses: message(1003, 'Addresses'),
+    clientKey: text(1004),
+  },
+  /** The time is omitted in the block that contains the restart: there it is the block's own time. */
   Restart: { nonce: bytes(1), timeMs: uint(2) },
   Counter: { key: bytes(1), instance: bytes(2) },
   Addresses: { api: text(1), transport: text(2) },

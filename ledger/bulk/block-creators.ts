@@ -1,9 +1,8 @@
 /** Finds the different creators of the envelopes in a block, for the ledger's lists of creators. */
 
 import { splitBlockData } from '../block.ts';
-import { creatorOf } from '../envelope.ts';
-import { equalBytes, getBytes } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
+import { creatorOf, payloadOf } from '../envelope.ts';
+import { equalBytes } from '../protobuf.ts';
 import { nativeStorage } from './native.ts';
 
 export type BlockCreators = {
@@ -37,7 +36,7 @@ export function referenceFindCreators(data: Uint8Array, creatorsMax: number): Bl
   const envelopes = splitBlockData(data) ?? [];
   const creators: Uint8Array[] = [];
   for (const envelope of envelopes) {
-    const creator = creatorOf(getBytes(envelope, proto.Envelope.payload));
+    const creator = creatorOf(payloadOf(envelope));
     if (creator === undefined || creators.some((other) => equalBytes(other, creator))) continue;
     creators.push(creator);
     if (creators.length > creatorsMax) return { count: envelopes.length, creators: undefined };

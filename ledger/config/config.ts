@@ -14,7 +14,13 @@ import {
 } from '../certificate.ts';
 import { checkCounters } from '../counters.ts';
 import type { Crypto } from '../crypto-interface.ts';
-import { type Headers, headerTypes, parseHeaders, serializedIdentity } from '../envelope.ts';
+import {
+  type Headers,
+  headerTypes,
+  parseHeaders,
+  payloadOf,
+  serializedIdentity,
+} from '../envelope.ts';
 import { hasConsenterIds } from '../fabric/capabilities.ts';
 import { readFabricConfig } from '../fabric/config.ts';
 import { channelNameError } from '../fabric/config-map.ts';
@@ -141,7 +147,7 @@ export function channelConfig(crypto: Crypto, configBlockBytes: Uint8Array): Cha
   const [envelope = empty, ...others] = block?.data ?? [];
   if (!block || others.length > 0) throw new Error('not a config block');
   const { number } = block.header;
-  const payload = getBytes(envelope, proto.Envelope.payload);
+  const payload = payloadOf(envelope);
   const config = readConfig(crypto, payload, timeOfBlock(block));
   return {
     ...config,
@@ -167,7 +173,7 @@ export function isOwnBlock(bytes: Uint8Array): boolean {
 }
 
 /** The sequence and the agreed time of a block. Both are 0 in block 0 and in blocks of Fabric. */
-export function orderOf({ metadata }: Block): ConsenterMetadata {
+export function orderOf({ metadata }: Pick<Block, 'metadata'>): ConsenterMetadata {
   const { consenterMetadata = empty } = parseCertificate(metadata) ?? {};
   return parseConsenterMetadata(consenterMetadata) ?? { sequence: 0, timeMs: 0 };
 }

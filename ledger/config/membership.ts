@@ -2,17 +2,9 @@
 
 import type { CounterEntry } from '../counters.ts';
 import type { Crypto, PublicKey } from '../crypto-interface.ts';
-import {
-  concat,
-  empty,
-  fromUtf8,
-  getBytes,
-  getRepeatedBytes,
-  messageField,
-  textField,
-} from '../protobuf.ts';
+import { concat, fromUtf8, getBytes, getRepeatedBytes } from '../protobuf.ts';
 import { layouts } from '../protobuf-layouts.ts';
-import { encodeMessage, readMessage } from '../protobuf-messages.ts';
+import { encodeMessage, type MessageName, readMessage } from '../protobuf-messages.ts';
 import { publicKeyId } from '../public-key.ts';
 import { type Addresses, addressesError } from './addresses.ts';
 
@@ -61,66 +53,47 @@ export type Restart = {
   readonly timeMs: number;
 };
 
-/** Additional fields of common.Consenter, which Fabric ignores. */
-const lastRestartField = 1001;
-const counterField = 1002;
-const addressesField = 1003;
-const clientKeyField = 1004;
-
 export function encodeConsenters(consenters: readonly ConsenterEntry[]): Uint8Array {
   // Only these fields: orderers refuse a config of Verbatim's rules with TLS certificates.
   const consenterMapping = consenters.map((entry) => {
-    const { id, host, port, mspId, identity, lastRestart, counter } = entry;
-    const consenter = encodeMessage('Consenter', { id, host, port, mspId, identity });
+    const { id, host, port, mspId, identity, clientKey = '' } = entry;
     return concat([
-      consenter,
-      encodeRestart(lastRestart),
-      encodeCounter(counter),
-      encodeOwnPart(entry),
+      encodeMessage('Consenter', { id, host, port, mspId, identity }),
+      encodeMessage('ConsenterAdditions', { ...entry, clientKey }),
     ]);
   });
   return encodeMessage('Orderers', { consenterMapping });
 }
 
-/** The time is omitted in the block that contains the restart: there it is the block's own time. */
-function encodeRestart(restart: Restart | undefined): Uint8Array {
-  return restart ? messageField(lastRestartField, encodeMessage('Restart', restart)) : empty;
-}
-
-function readRestart(consenter: Uint8Array, blockTimeMs: number): { lastRestart?: Restart } {
-  const restart = getBytes(consenter, lastRestartField);
-  if (restart.length === 0) return {};
-  const { nonce, timeMs } = readMessage('Restart', restart);
-  return { lastRestart: { nonce, timeMs: timeMs || blockTimeMs } };
-}
-
-function encodeCounter(counter: CounterEntry | undefined): Uint8Array {
-  return counter ? messageField(counterField, encodeMessage('Counter', counter)) : empty;
-}
-
-function readCounter(consenter: Uint8Array): { counter?: CounterEntry } {
-  const counter = getBytes(consenter, counterField);
-  return counter.length === 0 ? {} : { counter: readMessage('Counter', counter) };
-}
-
-function encodeOwnPart({ addresses, clientKey = '' }: ConsenterEntry): Uint8Array {
-  return concat([
-    addresses ? messageField(addressesField, encodeMessage('Addresses', addresses)) : empty,
-    textField(clientKeyField, clientKey),
-  ]);
-}
-
-function readOwnPart(
-  id: number,
+/** Unlike `readMessage`, it takes an empty field for an absent one, and the last of repeated ones. */
+function readAddition<Name extends MessageName>(
   consenter: Uint8Array,
-): Pick<Consenter, 'addresses' | 'clientKey'> {
-  const encoded = getBytes(consenter, addressesField);
-  if (encoded.length === 0) return {};
-  const addresses = readMessage('Addresses', encoded);
-  const error = addressesError(addresses);
+  { number, content }: { number: number; content: Name | undefined },
+) {
+  const bytes = getBytes(consenter, number);
+  return bytes.length > 0 ? readMessage(content!, bytes) : undefined;
+}
+
+function readConsenter(consenter: Uint8Array, blockTimeMs: number): ConsenterEntry {
+  const { id, host, port, mspId, identity } = readMessage('Consenter', consenter);
+  const fields = layouts.ConsenterAdditions;
+  const restart = readAddition(consenter, fields.lastRestart);
+  const counter = readAddition(consenter, fields.counter);
+  const addresses = readAddition(consenter, fields.addresses);
+  const error = addresses && addressesError(addresses);
   if (error !== undefined) throw new Error(`consenter ${id}: ${error}`);
-  const clientKey = fromUtf8(getBytes(consenter, clientKeyField));
-  return { addresses, ...(clientKey !== '' && { clientKey }) };
+  const clientKey = addresses && fromUtf8(getBytes(consenter, fields.clientKey.number));
+  return {
+    id,
+    host,
+    port,
+    mspId,
+    identity,
+    ...(restart && { lastRestart: { ...restart, timeMs: restart.timeMs || blockTimeMs } }),
+    ...(counter && { counter }),
+    ...(addresses && { addresses }),
+    ...(clientKey && { clientKey }),
+  };
 }
 
 /** With more, the rings and vote boards of a channel would exceed its budget of registered memory. */
@@ -133,11 +106,7 @@ export function readConsenters(
   blockTimeMs: number,
 ): Consenter[] {
   const items = getRepeatedBytes(orderers, layouts.Orderers.consenterMapping.number);
-  const entries = items.map((consenter) => {
-    const { id, host, port, mspId, identity } = readMessage('Consenter', consenter);
-    const additions = { ...readRestart(consenter, blockTimeMs), ...readCounter(consenter) };
-    return { id, host, port, mspId, identity, ...additions, ...readOwnPart(id, consenter) };
-  });
+  const entries = items.map((consenter) => readConsenter(consenter, blockTimeMs));
   return checkConsenters(crypto, entries);
 }
 

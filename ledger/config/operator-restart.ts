@@ -7,17 +7,16 @@
  * any more.
  */
 
-import { type Block, encodeBlock, headerDer, headerHash, parseBlock } from '../block.ts';
+import { type Block, headerHash, parseBlock } from '../block.ts';
 import {
-  certificateMetadata,
-  parseCertificate,
+  type BlockSigner,
+  encodeSignedBlock,
   type SignerName,
-  signBlock,
+  signParsedBlock,
   unsignedBlock,
 } from '../certificate.ts';
 import type { Crypto, PublicKey, Signer } from '../crypto-interface.ts';
-import { encodeEnvelope, encodePayload, headerTypes } from '../envelope.ts';
-import { epochNonce } from '../epoch-nonce.ts';
+import { encodeEnvelope, encodePayload, headerTypes, payloadOf } from '../envelope.ts';
 import { portableSha256 } from '../portable-hashes.ts';
 import { bytesField, concat, empty, equalBytes, getBytes, toUtf8 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
@@ -73,11 +72,7 @@ export function isOperatorRestart(
     equalBytes(envelope, restartEnvelope(config, header.previousHash, change, salt));
   if (isRestartWith({})) return true;
   try {
-    const { consenters, writers } = readConfig(
-      crypto,
-      getBytes(envelope, proto.Envelope.payload),
-      0,
-    );
+    const { consenters, writers } = readConfig(crypto, payloadOf(envelope), 0);
     return isRestartWith({ consenters, writers });
   } catch {
     return false;
@@ -86,9 +81,8 @@ export function isOperatorRestart(
 
 /** True if two restart blocks differ in their salts and signatures at most. */
 export function haveSameConfig(a: Uint8Array, b: Uint8Array): boolean {
-  const payloadOf = (block: Uint8Array) =>
-    getBytes(parseBlock(block)?.data[0] ?? empty, proto.Envelope.payload);
-  return equalBytes(payloadOf(a), payloadOf(b));
+  const payloadIn = (block: Uint8Array) => payloadOf(parseBlock(block)?.data[0] ?? empty);
+  return equalBytes(payloadIn(a), payloadIn(b));
 }
 
 /** The signers that a block accepts, and how many of them must sign. */
@@ -131,23 +125,16 @@ export function operatorRestartBlock(
   { sha256 }: Crypto,
   config: ChannelConfig,
   lastBlock: Uint8Array,
-  administrators: readonly { readonly id: number; readonly signer: Signer }[],
+  administrators: readonly BlockSigner[],
   change: RestartChange = {},
   salt: Uint8Array = noSalt,
 ): Uint8Array {
   const last = parseBlock(lastBlock)!;
   const data = [restartEnvelope(config, headerHash(sha256, last.header), change, salt)];
   const order = { ...orderOf(last), sequence: orderOf(last).sequence + 1 };
-  const { header, metadata } = unsignedBlock(sha256, last.header, data, order);
-  const { value } = parseCertificate(metadata)!;
-  const signatures = administrators.map((administrator) =>
-    signBlock(administrator, epochNonce(config.hash), value, headerDer(header)),
-  );
-  return encodeBlock({
-    header,
-    data,
-    metadata: certificateMetadata(value, signatures, header.number),
-  });
+  const block = unsignedBlock(sha256, last.header, data, order);
+  const signatures = administrators.map((each) => signParsedBlock(each, config.hash, block));
+  return encodeSignedBlock(block, signatures);
 }
 
 /**

@@ -10,6 +10,7 @@ import {
   headerTypes,
   parseEnvelope,
   parseHeaders,
+  payloadOf,
 } from '../envelope.ts';
 import { bytesField, concat, empty, equalBytes, getBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
@@ -54,7 +55,7 @@ export function parseUpdate(envelopeBytes: Uint8Array): UpdateEnvelope | undefin
   if (!envelope || !headers) return undefined;
   const config = getBytes(headers.data, proto.ConfigEnvelope.config);
   const approvals = parseHeaders(
-    getBytes(getBytes(headers.data, proto.ConfigEnvelope.lastUpdate), proto.Envelope.payload),
+    payloadOf(getBytes(headers.data, proto.ConfigEnvelope.lastUpdate)),
   );
   const approved = parseApprovals(approvals?.data ?? empty);
   if (!approved || !equalBytes(encodeConfigPayload(headers, config, approved), envelope.payload)) {

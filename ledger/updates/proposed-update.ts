@@ -20,11 +20,10 @@ import { canVote } from '../config/membership.ts';
 import { fabricSettings } from '../config/settings.ts';
 import { findSettingsHazard, findSummaryHazard } from '../config/transition.ts';
 import type { Crypto } from '../crypto-interface.ts';
-import { parseHeaders } from '../envelope.ts';
+import { parseHeaders, payloadOf } from '../envelope.ts';
 import { fabricConfigInUse } from '../fabric/config.ts';
 import { consenterHazards, findFabricHazard } from '../fabric/updates/hazards.ts';
-import { empty, getBytes } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
+import { empty } from '../protobuf.ts';
 import { configOf, validateUpdate } from './update.ts';
 
 export type ProposalRejection = ConfigRejection & {
@@ -63,7 +62,7 @@ export function findWrappedHazard(
   current: Uint8Array,
   envelope: Uint8Array,
 ): string | undefined {
-  const next = readNextConfig(crypto, getBytes(envelope, proto.Envelope.payload), 0);
+  const next = readNextConfig(crypto, payloadOf(envelope), 0);
   if (next.kind === 'rejected') return next.why;
   const { batchSize, consensus } = fabricConfigInUse(crypto, next.channel, current);
   const settings = fabricSettings(batchSize, consensus.metadata);
@@ -82,7 +81,7 @@ function findHazard(
     findPartyHazard(next, current.consenters);
   if (settingsHazard !== undefined || current.fabricConfig === undefined) return settingsHazard;
   if (next.kind !== 'fabric') return 'the Orderer group would have no organisation';
-  const { creator = empty } = parseHeaders(getBytes(envelope, proto.Envelope.payload)) ?? {};
+  const { creator = empty } = parseHeaders(payloadOf(envelope)) ?? {};
   const before = fabricConfigInUse(crypto, next.channel, current.fabricConfig);
   const after = fabricConfigInUse(crypto, next.channel, next.fabricConfig);
   return findFabricHazard(crypto, before, after, creator);

@@ -26,7 +26,7 @@
  *   hash.
  */
 
-import { headerHash, parseBlock } from '../block.ts';
+import { parseBlock } from '../block.ts';
 import { administratorsError, approvingAdministrators } from '../config/administrators.ts';
 import {
   type Approver,
@@ -102,7 +102,7 @@ export function validateUpdate(
   }
   const { statement } = update.approved;
   const isStatementFor = (purpose: Purpose) =>
-    equalBytes(statement, statementFor(purpose, crypto, configBlock, currentConfig, update.config));
+    equalBytes(statement, statementFor(purpose, crypto, currentConfig, update.config));
   const isRestart = isStatementFor('restart');
   // Check the approvals first: reading a config with thousands of keys takes a second.
   const approvalError = isRestart
@@ -136,16 +136,14 @@ export function configOf(crypto: Crypto, configBlock: Uint8Array): ChannelConfig
   return config;
 }
 
-/** The statement to approve: config `next`, as the successor of `configBlock`. */
+/** The statement to approve: config `next`, as the successor of `current`. */
 function statementFor(
   purpose: Purpose,
   { sha256 }: Crypto,
-  configBlock: Uint8Array,
-  { channel }: ChannelConfig,
+  current: ChannelConfig,
   next: Uint8Array,
 ): Uint8Array {
-  const { header } = parseBlock(configBlock)!;
-  return encodeStatement(channel, purpose, sha256(headerHash(sha256, header), next));
+  return encodeStatement(current.channel, purpose, sha256(current.hash, next));
 }
 
 function checkApprovals(
@@ -299,7 +297,7 @@ export function configUpdate(
     settings: { ...currentConfig.settings, ...change.settings },
   };
   const next = encodeConfig(content, currentConfig.settings);
-  const statement = statementFor('config', crypto, configBlock, currentConfig, next);
+  const statement = statementFor('config', crypto, currentConfig, next);
   const headers = { ...options, channel: currentConfig.channel };
   return encodeUpdate(headers, next, approve(statement, approvers), approvers[0]);
 }
@@ -322,7 +320,7 @@ export function restartRequest(
     return fabricRestartRequest(crypto, currentConfig, consenter, restart, options);
   const next = encodeConfig(withRestart(currentConfig, id, nonce));
   const approver = { identity: consenterIdentity(consenter), signer };
-  const statement = statementFor('restart', crypto, configBlock, currentConfig, next);
+  const statement = statementFor('restart', crypto, currentConfig, next);
   const headers = { ...options, channel: currentConfig.channel };
   return encodeUpdate(headers, next, approve(statement, [approver]), approver);
 }

@@ -3,8 +3,8 @@
  * that of `audit.ts` and `anchor.ts`. This file only finds the reason, after they have refused a block.
  */
 import { attempt } from '../../base/attempt.ts';
-import { type Block, headerDer, parseRawDataBlock } from '../block.ts';
-import { isSignerHeader, parseCertificate, signedBytes } from '../certificate.ts';
+import { type Block, parseRawDataBlock } from '../block.ts';
+import { findValidSignature, parseCertificate } from '../certificate.ts';
 import { type ChannelConfig, channelConfig } from '../config/config.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { countNamedEpochs } from '../epoch-nonce.ts';
@@ -150,11 +150,7 @@ export function hasCorrectSigner(
   config: ChannelConfig,
   { header, metadata }: SignedHeader,
 ): boolean {
-  const { value, signatures } = parseCertificate(metadata)!;
-  const signers = config.consenters.filter((consenter) => {
-    const own = signatures.find((each) => isSignerHeader(consenter, each.identifierHeader));
-    const bytes = own && signedBytes(value, own.identifierHeader, headerDer(header));
-    return bytes && consenter.key.verify(bytes, own.signature);
-  });
+  const certificate = parseCertificate(metadata)!;
+  const signers = config.consenters.filter((each) => findValidSignature(each, header, certificate));
   return signers.length > config.faultModel.b;
 }

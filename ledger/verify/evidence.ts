@@ -19,7 +19,8 @@ import { metadataValue, signedBytes, signerHeader } from '../certificate.ts';
 import { memberOf } from '../config/consortium.ts';
 import type { Consenter } from '../config/membership.ts';
 import type { Crypto, PublicKey } from '../crypto-interface.ts';
-import { empty, equalBytes, FieldReader, hasBytesAt, toUtf8, wireTypes } from '../protobuf.ts';
+import { readSignerHeader } from '../epoch-nonce.ts';
+import { empty, equalBytes, FieldReader, hasBytesAt, toUtf8 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { ed25519Pem } from '../public-key.ts';
 import type { BlockNumber } from '../types.ts';
@@ -147,13 +148,9 @@ function readBlockSigner(signed: Uint8Array): Uint8Array | undefined {
     fields.message(proto.OrdererBlockMetadata.lastConfig) ?? empty,
   ).uint(proto.LastConfig.index);
   const metadata = fields.bytes(proto.OrdererBlockMetadata.consenterMetadata);
-  const hasCreator =
-    fields.number === proto.SignatureHeader.creator && fields.wireType === wireTypes.bytes;
-  const creator = hasCreator ? fields.bytes(proto.SignatureHeader.creator) : undefined;
-  const id = hasCreator ? 0 : fields.uint(proto.IdentifierHeader.identifier);
-  const nonce = fields.bytes(proto.IdentifierHeader.nonce);
+  const signer = readSignerHeader(fields);
   const value = metadataValue(lastConfig, metadata);
-  const identifier = signerHeader({ id, creator }, nonce);
+  const identifier = signerHeader(signer, signer.nonce);
   const der = signed.subarray(value.length + identifier.length);
   const number = der.subarray(4, 4 + (der[3] ?? 0)).reduce((sum, byte) => 256 * sum + byte, 0);
   const previousHash = der.slice(-2 * hashBytes - 2, -hashBytes - 2);

@@ -6,13 +6,12 @@
 
 import { fromBase64, fromHex, toBase64, toHex } from '../../base/text.ts';
 import { encodeBlock, parseBlock } from '../block.ts';
-import { certificateMetadata, parseCertificate, readAgreedTime } from '../certificate.ts';
+import { decodeSignedValue } from '../block-record.ts';
+import { certificateMetadata, parseCertificate } from '../certificate.ts';
 import type { ChannelConfig } from '../config/config.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { computeEnvelopeId } from '../envelope.ts';
 import { type FaultModel, faultModelOf } from '../fault-model.ts';
-import { getBytes, getUint } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
 import type { BlockNumber, ChannelId, Digest } from '../types.ts';
 import { type Anchor, readAnchor } from './anchor.ts';
 import {
@@ -166,7 +165,7 @@ export function verifyReceipt(
     const signatures = expected.signatures.length;
     const block = Number(expected.header.number);
     const { writers } = before.settings;
-    const signedValue = decodeBytes(expected.metadataValue);
+
     return {
       ok: true,
       signatures,
@@ -176,7 +175,7 @@ export function verifyReceipt(
       block,
       index: expected.index,
       writers,
-      timeMs: readAgreedTime(getBytes(signedValue, proto.OrdererBlockMetadata.consenterMetadata)),
+      timeMs: decodeSignedValue(decodeBytes(expected.metadataValue)).timeMs,
       ordererKeys: before.consenters.map(({ identity }) => identity),
       ...restartsOf(after.config),
     };
@@ -243,11 +242,7 @@ export function rebuildBlock(receipt: unknown): Uint8Array {
       dataHash: hash('dataHash'),
     },
     data: arrayProperty(property(receipt, 'inclusion'), 'envelopes').map(decodeBytes),
-    metadata: certificateMetadata(
-      value,
-      signatures,
-      getUint(getBytes(value, proto.OrdererBlockMetadata.lastConfig), proto.LastConfig.index),
-    ),
+    metadata: certificateMetadata(value, signatures, decodeSignedValue(value).lastConfig),
   });
 }
 

@@ -11,12 +11,11 @@
  */
 
 import { type ChainStartContext, verifyChainStart } from '../../client/light/chain-start.ts';
-import { headerDer, parseRawDataBlock } from '../../ledger/block.ts';
+import { parseRawDataBlock } from '../../ledger/block.ts';
 import {
-  isSignerHeader,
+  findValidSignature,
   parseCertificate,
   parseConsenterMetadata,
-  signedBytes,
 } from '../../ledger/certificate.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { epochNamedBy } from '../../ledger/epoch-nonce.ts';
@@ -204,13 +203,9 @@ function findForgotten(
   const block = parseRawDataBlock(bytes);
   const certificate = block && parseCertificate(block.metadata);
   if (block === undefined || certificate === undefined) return undefined;
-  const { value, consenterMetadata, signatures } = certificate;
-  const sequence = parseConsenterMetadata(consenterMetadata)?.sequence ?? 0;
+  const sequence = parseConsenterMetadata(certificate.consenterMetadata)?.sequence ?? 0;
   const { number } = block.header;
   if (sequence <= lastSequence || number < height) return undefined;
-  const own = signatures.find(({ identifierHeader }) => isSignerHeader(self, identifierHeader));
-  if (own === undefined) return undefined;
-  const signerHeader = own.identifierHeader;
-  const signed = signedBytes(value, signerHeader, headerDer(block.header));
-  return self.key.verify(signed, own.signature) ? { number, bytes, signerHeader } : undefined;
+  const own = findValidSignature(self, block.header, certificate);
+  return own && { number, bytes, signerHeader: own.identifierHeader };
 }

@@ -7,12 +7,11 @@
  */
 import type { BlockVerdictJson, VotedBlocksJson } from '../../api/formats/json-types.ts';
 import { toBase64 } from '../../base/text.ts';
-import { headerDer, parseBlock, parseBlockHeader } from '../../ledger/block.ts';
-import { parseCertificate, signBlock } from '../../ledger/certificate.ts';
+import { parseBlock, parseBlockHeader } from '../../ledger/block.ts';
+import { signParsedBlock } from '../../ledger/certificate.ts';
 import { countApprovers } from '../../ledger/config/operator-restart.ts';
 import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import { encodeList } from '../../ledger/envelope.ts';
-import { epochNonce } from '../../ledger/epoch-nonce.ts';
 import { concat, equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
 import type { Channel } from '../channel/channel.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
@@ -172,9 +171,7 @@ async function addSignatures(
 }
 
 function signatureOf({ config, consensus, epoch }: Channel, signer: Signer, bytes: Uint8Array) {
-  const { header, metadata } = parseBlock(bytes)!;
-  const { value } = parseCertificate(metadata)!;
   const own = { ...config.consenters[consensus.self]!, signer };
-  const signed = signBlock(own, epochNonce(epoch.id), value, headerDer(header));
+  const signed = signParsedBlock(own, epoch.id, parseBlock(bytes)!);
   return { header: toBase64(signed.identifierHeader), signature: toBase64(signed.signature) };
 }

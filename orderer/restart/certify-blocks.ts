@@ -2,9 +2,10 @@
 import type { BlockVerdictJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { fromBase64 } from '../../base/text.ts';
-import { type Block, encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';
+import { type Block, headerDer, parseBlock } from '../../ledger/block.ts';
 import {
   certificateMetadata,
+  encodeSignedBlock,
   isSignerHeader,
   parseCertificate,
   signedBytes,
@@ -61,11 +62,9 @@ export function addSignatures(
   block: Block,
   candidates: readonly BlockSignature[],
 ) {
-  const { value, lastConfig } = parseCertificate(block.metadata)!;
   const valid = validSignatures(config, block, candidates);
   const signatures = [...valid.values()].slice(0, config.faultModel.quorum);
-  const metadata = certificateMetadata(value, signatures, lastConfig);
-  return { bytes: encodeBlock({ ...block, metadata }), signers: [...valid.keys()] };
+  return { bytes: encodeSignedBlock(block, signatures), signers: [...valid.keys()] };
 }
 
 /** They are not verified. Empty if the block is malformed. */
@@ -76,8 +75,5 @@ export function signaturesIn(block: Uint8Array): readonly BlockSignature[] {
 /** A block as its orderers report it: without signatures. Undefined if it is malformed. */
 export function withoutSignatures(bytes: Uint8Array): Uint8Array | undefined {
   const block = parseBlock(bytes);
-  const certificate = block && parseCertificate(block.metadata);
-  if (block === undefined || certificate === undefined) return undefined;
-  const metadata = certificateMetadata(certificate.value, [], certificate.lastConfig);
-  return encodeBlock({ ...block, metadata });
+  return block && parseCertificate(block.metadata) && encodeSignedBlock(block, []);
 }

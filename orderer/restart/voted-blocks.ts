@@ -3,15 +3,12 @@
  * and that its ledger lacks. An answer precedes the ledger's write, and `decided` precedes every signature,
  * so these blocks may have been answered. Nothing in the running channel changes.
  */
+
 import type { VotedBlocksJson } from '../../api/formats/json-types.ts';
 import { toBase64, toHex } from '../../base/text.ts';
 import { encodeBlockPrefix, encodeBlockSuffix } from '../../ledger/block.ts';
-import {
-  certificateMetadata,
-  parseCertificate,
-  parseConsenterMetadata,
-  signerHeader,
-} from '../../ledger/certificate.ts';
+import { certificateMetadata, signerHeader } from '../../ledger/certificate.ts';
+import { orderOf } from '../../ledger/config/config.ts';
 import { epochNonce } from '../../ledger/epoch-nonce.ts';
 import { concat, empty, equalBytes } from '../../ledger/protobuf.ts';
 import type { Store } from '../../ledger/store-interface.ts';
@@ -196,8 +193,7 @@ function copyOf(block: DecidedBlock, rank: number): VotedBlock {
 /** The sequence of the newest block of a ledger with this height; 0 if that is unknown. */
 async function newestSequenceIn(store: Store, height: number): Promise<Sequence> {
   const [record] = await store.records(height - 1, 1);
-  const { consenterMetadata = empty } = parseCertificate(record?.metadata ?? []) ?? {};
-  return parseConsenterMetadata(consenterMetadata)?.sequence ?? 0;
+  return record ? orderOf(record).sequence : 0;
 }
 
 /** The IDs in those batches of the proposals that are here. */

@@ -19,7 +19,7 @@ const renamed = {
   BftOptions: orderer.smartbft.Options,
 };
 const notFabric =
-  /^(MapEntry|Timestamp|HealthCheck.*|ConsenterMetadata|Restart.*|Counter|Addresses|Spares?|Members?|ListedChannel|(Signed)?Card|(Channel)?Terms|TermsPart|Agreed|Seat)$/;
+  /^(MapEntry|Timestamp|HealthCheck.*|Consenter(Metadata|Additions)|Restart.*|Counter|Addresses|Spares?|Members?|ListedChannel|(Signed)?Card|(Channel)?Terms|TermsPart|Agreed|Seat)$/;
 
 /** The generated getter of a field passes the field's number to the protobuf runtime. */
 function generatedNumber(message: string, field: string): number {

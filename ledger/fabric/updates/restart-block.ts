@@ -6,19 +6,18 @@
  * fault model `hybrid` its envelope lists the present counters, which the operators vouch for.
  */
 
-import { type Block, encodeBlock, headerDer } from '../../block.ts';
+import { type Block, encodeBlock } from '../../block.ts';
 import {
-  certificateMetadata,
+  type BlockSigner,
+  encodeSignedBlock,
   isSignerHeader,
   parseCertificate,
-  type SignerName,
-  signBlock,
+  signParsedBlock,
   unsignedBlock,
 } from '../../certificate.ts';
 import { channelConfig, orderOf } from '../../config/config.ts';
-import type { Crypto, Signer } from '../../crypto-interface.ts';
+import type { Crypto } from '../../crypto-interface.ts';
 import { parseEnvelope, parseHeaders } from '../../envelope.ts';
-import { epochNonce } from '../../epoch-nonce.ts';
 import { empty, equalBytes } from '../../protobuf.ts';
 import { clockAheadMsMax } from '../../types.ts';
 import { hasSameContent } from '../config-tree.ts';
@@ -79,13 +78,11 @@ export function isSameRestart(a: Block, b: Block): boolean {
  * hash of the config block in force.
  */
 export function signRestartBlock(
-  { header, data, metadata }: Block,
-  consenter: SignerName & { readonly signer: Signer },
+  block: Block,
+  consenter: BlockSigner,
   epoch: Uint8Array,
 ): Uint8Array {
-  const { value, signatures } = parseCertificate(metadata)!;
+  const { signatures } = parseCertificate(block.metadata)!;
   const others = signatures.filter((each) => !isSignerHeader(consenter, each.identifierHeader));
-  const own = signBlock(consenter, epochNonce(epoch), value, headerDer(header));
-  const signed = certificateMetadata(value, [...others, own], header.number);
-  return encodeBlock({ header, data, metadata: signed });
+  return encodeSignedBlock(block, [...others, signParsedBlock(consenter, epoch, block)]);
 }
