@@ -7,7 +7,7 @@
 import { attempt } from '../base/attempt.ts';
 import { toBase64, toHex } from '../base/text.ts';
 import { elementAt } from './der.ts';
-import { concat } from './protobuf.ts';
+import { concat, fromUtf8, hasBytesAt } from './protobuf.ts';
 
 export type RawPublicKey = {
   readonly algorithm: 'ed25519' | 'p256';
@@ -31,7 +31,6 @@ const keyFormats = [
   },
 ] as const;
 
-const decoder = new TextDecoder();
 const pemPattern = /^\s*-----BEGIN (PUBLIC KEY|CERTIFICATE)-----([\w+/=\s]*)-----END \1-----\s*$/;
 
 /**
@@ -39,12 +38,11 @@ const pemPattern = /^\s*-----BEGIN (PUBLIC KEY|CERTIFICATE)-----([\w+/=\s]*)----
  * on the curve; the callers do.
  */
 export function parsePublicKey(pem: Uint8Array | string): RawPublicKey | undefined {
-  const match = pemPattern.exec(typeof pem === 'string' ? pem : decoder.decode(pem));
+  const match = pemPattern.exec(typeof pem === 'string' ? pem : fromUtf8(pem));
   const der = fromPemBase64(match?.[2] ?? '');
   const spki = match?.[1] === 'CERTIFICATE' ? certificateKey(der) : der;
   const format = keyFormats.find(
-    ({ prefix, spkiBytes }) =>
-      spki?.length === spkiBytes && prefix.every((byte, index) => byte === spki[index]),
+    ({ prefix, spkiBytes }) => spki?.length === spkiBytes && hasBytesAt(spki, 0, prefix),
   );
   if (spki === undefined || format === undefined) return undefined;
   return { algorithm: format.algorithm, bytes: spki.subarray(-format.keyBytes), spki };

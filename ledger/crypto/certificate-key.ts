@@ -41,7 +41,7 @@ export function ecdsaKey(curve: Curve, verifyCompact: VerifyCompact): Certificat
   };
 }
 
-export function ed25519Key({ verify }: PublicKey): CertificateKey {
+export function ed25519Key({ verify }: Pick<PublicKey, 'verify'>): CertificateKey {
   return {
     algorithm: 'ed25519',
     verify,

@@ -63,7 +63,7 @@ export class Ed25519TableKeys {
       const isValid = table && this.#verify([table, message, signature])[0] === 1;
       return isValid || plainKey.verify(message, signature);
     };
-    const key = ed25519Key({ algorithm: 'ed25519', verify });
+    const key = ed25519Key({ verify });
     this.#ownKeys.set(key, own);
     return key;
   }

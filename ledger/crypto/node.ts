@@ -52,7 +52,6 @@ function certificateKey(algorithm: KeyAlgorithm, bytes: Uint8Array): Certificate
   if (key === undefined) return undefined;
   if (algorithm === 'ed25519') {
     return ed25519Key({
-      algorithm,
       verify: (message, signature) =>
         isStrictSignature(signature) && verify(null, message, key, signature),
     });

@@ -5,15 +5,10 @@
 
 import { type ECDSA, ecdsa, weierstrass } from '@noble/curves/abstract/weierstrass.js';
 import { p256, p384, p521 } from '@noble/curves/nist.js';
+import { bytesToNumberLE } from '@noble/curves/utils.js';
 import { Point } from '@noble/ed25519';
 import { attempt } from '../../base/attempt.ts';
-import type {
-  CertificateKey,
-  Crypto,
-  Curve,
-  KeyAlgorithm,
-  PublicKey,
-} from '../crypto-interface.ts';
+import type { CertificateKey, Crypto, Curve, KeyAlgorithm } from '../crypto-interface.ts';
 import { hashWith, sha224 } from '../portable-hashes.ts';
 import { createCrypto, ecdsaKey, ed25519Key } from './certificate-key.ts';
 import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
@@ -21,12 +16,15 @@ import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
 export const portableCrypto: Crypto = createCrypto({ hash: hashWith, key: certificateKey });
 
 function certificateKey(algorithm: KeyAlgorithm, bytes: Uint8Array): CertificateKey | undefined {
+  const key = Uint8Array.from(bytes);
   if (algorithm === 'ed25519') {
-    const key = bytes.length === 32 ? strictEd25519Key(Uint8Array.from(bytes)) : undefined;
-    return key && ed25519Key(key);
+    if (!isStrictPoint(key)) return undefined;
+    return ed25519Key({
+      verify: (message, signature) =>
+        isStrictSignature(signature) && verifyEquation(key, message, signature),
+    });
   }
   const curve = curves[algorithm]();
-  const key = Uint8Array.from(bytes);
   if (!curve.utils.isValidPublicKey(key, false)) return undefined;
   return ecdsaKey(algorithm, (hash, message, compact) =>
     curve.verify(compact, hashWith(hash, message), key, { lowS: false, prehash: false }),
@@ -59,22 +57,13 @@ function p224(): ECDSA {
   return p224Curve;
 }
 
-function strictEd25519Key(key: Uint8Array): PublicKey | undefined {
-  if (!isStrictPoint(key)) return undefined;
-  return {
-    algorithm: 'ed25519',
-    verify: (message, signature) =>
-      isStrictSignature(signature) && verifyEquation(key, message, signature),
-  };
-}
-
 /** True if R = S·B − k·A, compared as bytes and without cofactor. */
 function verifyEquation(key: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean {
   const a = attempt(() => Point.fromBytes(key));
   if (a === undefined) return false; // not on the curve
   const r = signature.subarray(0, 32);
-  const k = littleEndian(hashWith('sha512', r, key, message)) % order;
-  const s = littleEndian(signature.subarray(32));
+  const k = bytesToNumberLE(hashWith('sha512', r, key, message)) % order;
+  const s = bytesToNumberLE(signature.subarray(32));
   const computedR = multiply(Point.BASE, s).subtract(multiply(a, k)).toBytes();
   return computedR.every((byte, index) => byte === r[index]);
 }
@@ -84,8 +73,4 @@ const order = Point.CURVE().n;
 /** noble does not accept 0 as a scalar. */
 function multiply(point: Point, scalar: bigint): Point {
   return scalar === 0n ? Point.ZERO : point.multiply(scalar, false);
-}
-
-function littleEndian(bytes: Uint8Array): bigint {
-  return bytes.reduceRight((value, byte) => (value << 8n) | BigInt(byte), 0n);
 }

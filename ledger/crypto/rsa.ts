@@ -3,7 +3,9 @@
  * is rare, and one implementation serves all.
  */
 
-import { fromHex, toHex } from '../../base/text.ts';
+import { pow } from '@noble/curves/abstract/modular.js';
+import { bytesToNumberBE, numberToBytesBE } from '@noble/curves/utils.js';
+import { fromHex } from '../../base/text.ts';
 import type { CertificateCrypto, HashAlgorithm } from '../crypto-interface.ts';
 import { concat, equalBytes } from '../protobuf.ts';
 
@@ -99,17 +101,9 @@ function recover(key: RsaKey, signature: Uint8Array): Uint8Array | undefined {
     exponent < 2 ** 31 &&
     exponent % 2 === 1;
   if (!isSupported || signature.length !== modulus.length) return undefined;
-  const n = toBigInt(modulus);
-  const s = toBigInt(signature);
+  const n = bytesToNumberBE(modulus);
+  const s = bytesToNumberBE(signature);
   if (n % 2n === 0n || s >= n) return undefined;
-  let result = 1n;
-  for (const bit of exponent.toString(2)) {
-    result = (result * result) % n;
-    if (bit === '1') result = (result * s) % n;
-  }
-  return fromHex(result.toString(16).padStart(2 * modulus.length, '0'));
-}
-
-function toBigInt(bytes: Uint8Array): bigint {
-  return BigInt(`0x${toHex(bytes)}`);
+  const result = pow(s, BigInt(exponent), n);
+  return numberToBytesBE(result, modulus.length);
 }

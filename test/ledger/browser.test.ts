@@ -22,8 +22,10 @@ t.test('browser: auditing, receipts and envelopes import no module of Node', asy
   ];
   const packages = modules.filter((name) => !name.endsWith('.ts'));
   t.strictSame(packages.sort(), [
+    '@noble/curves/abstract/modular.js',
     '@noble/curves/abstract/weierstrass.js',
     '@noble/curves/nist.js',
+    '@noble/curves/utils.js',
     '@noble/ed25519',
     '@noble/hashes/legacy.js',
     '@noble/hashes/sha2.js',
