@@ -4,8 +4,7 @@ import { channelConfig, type NextConfig } from '../config/config.ts';
 import { encodeConfig } from '../config/encode-config.ts';
 import { encodeFirstBlock } from '../config/genesis.ts';
 import type { Crypto } from '../crypto-interface.ts';
-import { agreedConfig } from './agreed-config.ts';
-import type { Agreed } from './agreed-part.ts';
+import { type Agreed, agreedConfig } from './agreed-part.ts';
 import { isFounding } from './channel-terms.ts';
 import { partFor, type Terms } from './terms.ts';
 
