@@ -14,32 +14,38 @@ const probesMax = 8;
 /** Keys that differ usually differ here: certificates end with their signature. */
 const hashedBytesMax = 64;
 
-export class ByteCache<Value> {
-  readonly #entriesMax: number;
+type Limits = {
+  readonly entriesMax: number;
+  /** The value of a longer key is computed each time. */
+  readonly keyBytesMax?: number;
+};
+
+export class ByteCache<Value, Context = void> {
+  readonly #limits: Limits;
+  readonly #compute: (key: Uint8Array, context: Context) => Value;
   /** By the hash of the key, or the next number that was free. */
   #recent = new Map<number, Entry<Value>>();
   #older = new Map<number, Entry<Value>>();
 
-  constructor(entriesMax: number) {
-    this.#entriesMax = entriesMax;
+  /** `compute` returns the value of a key that the cache lacks. Undefined is not kept. */
+  constructor(limits: Limits, compute: (key: Uint8Array, context: Context) => Value) {
+    this.#limits = limits;
+    this.#compute = compute;
   }
 
-  get(key: Uint8Array): Value | undefined {
+  get(key: Uint8Array, context: Context): Value {
     const hash = hashOf(key);
     const recent = find(this.#recent, hash, key);
     if (recent !== undefined) return recent.value;
     const older = find(this.#older, hash, key);
-    if (older !== undefined) this.#add(hash, older);
-    return older?.value;
-  }
-
-  /** Adds a key that the cache does not have. */
-  set(key: Uint8Array, value: Value): void {
-    this.#add(hashOf(key), { key: Uint8Array.from(key), value });
+    const value = older ? older.value : this.#compute(key, context);
+    if (value !== undefined && key.length <= (this.#limits.keyBytesMax ?? key.length))
+      this.#add(hash, older ?? { key: Uint8Array.from(key), value });
+    return value;
   }
 
   #add(hash: number, entry: Entry<Value>): void {
-    if (this.#recent.size >= this.#entriesMax) {
+    if (this.#recent.size >= this.#limits.entriesMax) {
       this.#older = this.#recent;
       this.#recent = new Map();
     }

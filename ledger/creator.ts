@@ -16,19 +16,18 @@ export type Creator = {
 };
 
 /** Few creators sign most transactions, and parsing a key takes ten times as long as the envelope. */
-const cachedCreators = new ByteCache<Creator>(1024);
-const cachedBytesMax = 4096;
+const creators = new ByteCache(
+  { entriesMax: 1024, keyBytesMax: 4096 },
+  (creator, sha256: Crypto['sha256']): Creator => {
+    const identity = parseSerializedIdentity(creator);
+    const key = identity && parsePublicKey(identity.idBytes);
+    return { mspId: identity?.mspId ?? '', fingerprint: toHex(sha256(key?.spki ?? creator)) };
+  },
+);
 
 /** `creator`: msp.SerializedIdentity. Where the writers are `anyone`, it may be any bytes. */
-export function describeCreator(sha256: Crypto['sha256'], creator: Uint8Array): Creator {
-  const cached = cachedCreators.get(creator);
-  if (cached !== undefined) return cached;
-  const identity = parseSerializedIdentity(creator);
-  const key = identity && parsePublicKey(identity.idBytes);
-  const names = { mspId: identity?.mspId ?? '', fingerprint: toHex(sha256(key?.spki ?? creator)) };
-  if (creator.length <= cachedBytesMax) cachedCreators.set(creator, names);
-  return names;
-}
+export const describeCreator = (sha256: Crypto['sha256'], creator: Uint8Array): Creator =>
+  creators.get(creator, sha256);
 
 /** Names of common.HeaderType, by its value. */
 export const headerTypeNames = [

@@ -10,7 +10,7 @@ import {
   hasOrganizationEndpoints,
   mspLevel,
 } from './capabilities.ts';
-import { type ConfigGroup, emptyGroup } from './config-tree.ts';
+import { type ConfigGroup, emptyGroup, mapValues } from './config-tree.ts';
 import { formatDuration, readDuration } from './duration.ts';
 import { ConfigError, inContext } from './message.ts';
 import type { Msp } from './msp/msp.ts';
@@ -26,20 +26,12 @@ import {
 
 /** By the names of their groups. */
 type Organizations<Organization> = ReadonlyMap<string, Organization>;
-type OrdererOrganization = { readonly msp: Msp; readonly endpoints: readonly string[] };
 
 export type OrdererConfig = ReturnType<typeof readOrderer>;
 
-export type ChannelGroup = {
-  readonly capabilities: Capabilities;
-  readonly msps: MspReader;
-  readonly orderer: OrdererConfig | undefined;
-  readonly applications: Organizations<Msp> | undefined;
-  /** Consortiums exist only in system channels, which Fabric 3 does not have. */
-  readonly hasConsortiums: boolean;
-};
+export type ChannelGroup = ReturnType<typeof readChannelGroup>;
 
-export function readChannelGroup(crypto: Crypto, channel: ConfigGroup): ChannelGroup {
+export function readChannelGroup(crypto: Crypto, channel: ConfigGroup) {
   checkCapabilityOrder(channel);
   return inContext('initializing channelconfig failed', () => {
     const values = readValues(channel, channelValues);
@@ -72,6 +64,7 @@ export function readChannelGroup(crypto: Crypto, channel: ConfigGroup): ChannelG
       msps,
       applications: readGroup('Application', (group) => readApplications(group, msps)),
       orderer: readGroup('Orderer', (group) => readOrderer(group, msps, capabilities)),
+      /** Consortiums exist only in system channels, which Fabric 3 does not have. */
       hasConsortiums: channel.groups.has('Consortiums'),
     };
   });
@@ -106,18 +99,14 @@ function readOrderer(group: ConfigGroup, msps: MspReader, channel: Capabilities)
   const values = readValues(group, ordererValues);
   checkBatchSize(values.BatchSize);
   const batchTimeoutMs = readBatchTimeout(values.BatchTimeout);
-  const organizations = readOrganizations(
-    group,
-    'OrdererOrg',
-    (name, organization): OrdererOrganization => {
-      if (organization.values.has('Endpoints') && !hasOrganizationEndpoints(channel)) {
-        const error = `Orderer Org ${name} cannot contain endpoints value`;
-        throw new ConfigError(`${error} until V1_4_2+ capabilities have been enabled`);
-      }
-      const { MSP, Endpoints } = readValues(organization, ordererOrganizationValues);
-      return { msp: msps.read(name, MSP), endpoints: Endpoints };
-    },
-  );
+  const organizations = readOrganizations(group, 'OrdererOrg', (name, organization) => {
+    if (organization.values.has('Endpoints') && !hasOrganizationEndpoints(channel)) {
+      const error = `Orderer Org ${name} cannot contain endpoints value`;
+      throw new ConfigError(`${error} until V1_4_2+ capabilities have been enabled`);
+    }
+    const { MSP, Endpoints } = readValues(organization, ordererOrganizationValues);
+    return { msp: msps.read(name, MSP), endpoints: Endpoints };
+  });
   const missing = [...organizations].filter(([, { endpoints }]) => endpoints.length === 0);
   if (hasConsenterIds(channel) && missing.length > 0) {
     const names = missing.map(([name]) => name).join(' ');
@@ -138,11 +127,10 @@ function readOrganizations<Organization>(
   kind: string,
   read: (name: string, group: ConfigGroup) => Organization,
 ): Organizations<Organization> {
-  const entries = [...groups].map(([name, group]) => {
+  return mapValues(groups, (group, name) => {
     if (group.groups.size > 0) throw new ConfigError(`${kind} config does not allow sub-groups`);
-    return [name, read(name, group)] as const;
+    return read(name, group);
   });
-  return new Map(entries);
 }
 
 type BatchSize = ReturnType<typeof ordererValues.BatchSize>;

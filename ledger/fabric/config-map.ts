@@ -3,7 +3,7 @@
  * keys, such as `[Value]  /Channel/Orderer/BatchSize`.
  */
 import { toUtf8 } from '../protobuf.ts';
-import type { ConfigGroup, ConfigPolicy, ConfigValue } from './config-tree.ts';
+import { type ConfigGroup, type ConfigPolicy, type ConfigValue, mapValues } from './config-tree.ts';
 import { ConfigError } from './message.ts';
 
 export const rootGroup = 'Channel';
@@ -99,18 +99,11 @@ function buildGroup(
     item.modPolicy === '' ? { ...item, modPolicy: defaultModPolicy } : item;
   return withModPolicy({
     version: group.version,
-    groups: rebuild(group.groups, (key) => buildGroup(map, inner, key, defaultModPolicy)),
-    values: rebuild(group.values, (key) => withModPolicy(find(map, 'value', inner, key))),
-    policies: rebuild(group.policies, (key) => withModPolicy(find(map, 'policy', inner, key))),
+    groups: mapValues(group.groups, (_, key) => buildGroup(map, inner, key, defaultModPolicy)),
+    values: mapValues(group.values, (_, key) => withModPolicy(find(map, 'value', inner, key))),
+    policies: mapValues(group.policies, (_, key) => withModPolicy(find(map, 'policy', inner, key))),
     modPolicy: group.modPolicy,
   });
-}
-
-function rebuild<Item>(
-  members: ReadonlyMap<string, Item>,
-  build: (key: string) => Item,
-): ReadonlyMap<string, Item> {
-  return new Map([...members.keys()].map((key) => [key, build(key)]));
 }
 
 function find<Of extends Kind>(

@@ -69,7 +69,10 @@ export function encodeOrdererUpdate(
     encodeGroup(stub(channelGroup, { groups: new Map([['Orderer', group]]) }));
   const [read, written] = hasNewMember
     ? wholeSets(orderer, { ...emptyGroup, ...members })
-    : [stub(orderer, { groups: mapValues(members.groups, stub) }), stub(orderer, members)];
+    : [
+        stub(orderer, { groups: mapValues(members.groups, (inner) => stub(inner)) }),
+        stub(orderer, members),
+      ];
   return encodeMessage('ConfigUpdate', {
     channelId: channel,
     readSet: encodeSet(read),
@@ -80,7 +83,7 @@ export function encodeOrdererUpdate(
 /** A group that gets a new member changes itself. Its read set and its write set name all members. */
 function wholeSets(group: ConfigGroup, changes: ConfigGroup): [ConfigGroup, ConfigGroup] {
   const read = stub(group, {
-    groups: mapValues(group.groups, stub),
+    groups: mapValues(group.groups, (inner) => stub(inner)),
     values: mapValues(group.values, ({ version }) => ({ version, value: empty, modPolicy: '' })),
     policies: mapValues(group.policies, ({ version }) => ({
       version,
@@ -98,11 +101,12 @@ function wholeSets(group: ConfigGroup, changes: ConfigGroup): [ConfigGroup, Conf
   return [read, written];
 }
 
-function mapValues<Item>(
-  items: ReadonlyMap<string, Item> | undefined,
-  change: (item: Item) => Item,
-): ReadonlyMap<string, Item> {
-  return new Map([...(items ?? [])].map(([name, item]) => [name, change(item)]));
+/** The result has the same keys in the same order. */
+export function mapValues<Item, Result>(
+  items: Iterable<readonly [string, Item]> | undefined,
+  change: (item: Item, name: string) => Result,
+): ReadonlyMap<string, Result> {
+  return new Map([...(items ?? [])].map(([name, item]) => [name, change(item, name)]));
 }
 
 /** `group` at its version with these members only. An update leaves the others as they are. */

@@ -12,7 +12,7 @@ import { type Msp, type MspLevel, readMsp } from './msp/msp.ts';
 type Definition = { readonly bytes: Uint8Array; readonly msp: Msp };
 
 /** By the hash of level and definition. A usual definition has 5 kB. */
-const caches = new WeakMap<Crypto, ByteCache<Msp>>();
+const caches = new WeakMap<Crypto, ByteCache<Msp, () => Msp>>();
 const cachedBytesMax = 65_536;
 
 export class MspReader {
@@ -43,15 +43,13 @@ export class MspReader {
   }
 
   #defineOnce(bytes: Uint8Array): Msp {
-    const cache = caches.get(this.#crypto) ?? new ByteCache<Msp>(256);
+    const cache =
+      caches.get(this.#crypto) ??
+      new ByteCache({ entriesMax: 256 }, (_, define: () => Msp) => define());
     caches.set(this.#crypto, cache);
     const key = this.#crypto.sha256(toUtf8(`${this.#level} `), bytes);
-    const cached = cache.get(key);
-    if (cached !== undefined) return cached;
     // A copy, so that the cache does not keep the whole config.
-    const msp = this.#define(Uint8Array.from(bytes));
-    cache.set(key, msp);
-    return msp;
+    return cache.get(key, () => this.#define(Uint8Array.from(bytes)));
   }
 
   #define(bytes: Uint8Array): Msp {

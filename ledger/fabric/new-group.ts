@@ -1,7 +1,7 @@
 /** Builds the groups of a new config: all versions are 0, and administrators may change everything. */
 
 import { encodeMessage } from '../protobuf-messages.ts';
-import { type ConfigGroup, emptyGroup, type Policy } from './config-tree.ts';
+import { type ConfigGroup, mapValues, type Policy } from './config-tree.ts';
 
 /** The policy that changes an element. */
 const modPolicy = 'Admins';
@@ -16,10 +16,10 @@ type Content = {
 export function newGroup({ groups = {}, values, policies }: Content): ConfigGroup {
   const version = 0;
   return {
-    ...emptyGroup,
-    groups: sortedMap(groups, (group) => group),
-    values: sortedMap(values, (value) => ({ version, value, modPolicy })),
-    policies: sortedMap(policies, (policy) => ({ version, policy, modPolicy })),
+    version,
+    groups: new Map(sorted(groups)),
+    values: mapValues(sorted(values), (value) => ({ version, value, modPolicy })),
+    policies: mapValues(sorted(policies), (policy) => ({ version, policy, modPolicy })),
     modPolicy,
   };
 }
@@ -35,13 +35,8 @@ export function newChannelGroup(version: string, content: Omit<Content, 'values'
 }
 
 /** Maps are encoded in their order. */
-function sortedMap<Content, Element>(
-  content: Readonly<Record<string, Content>>,
-  create: (content: Content) => Element,
-): ReadonlyMap<string, Element> {
-  const entries = Object.entries(content).sort(([a], [b]) => (a < b ? -1 : 1));
-  return new Map(entries.map(([name, content]) => [name, create(content)]));
-}
+const sorted = <Item>(items: Readonly<Record<string, Item>>) =>
+  Object.entries(items).sort(([a], [b]) => (a < b ? -1 : 1));
 
 /** common.Capabilities with one entry. */
 export function capability(name: string): Uint8Array {

@@ -6,7 +6,7 @@
 import { toHex } from '../../base/text.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { rootGroup } from './config-map.ts';
-import { type ConfigGroup, type Policy, policyTypes } from './config-tree.ts';
+import { type ConfigGroup, mapValues, type Policy, policyTypes } from './config-tree.ts';
 import { ConfigError, inContext, isMalformed, parseMessage } from './message.ts';
 import type { Identity, MspManager, SignedData } from './msp/msp.ts';
 import { SignaturePolicy } from './signature-policy.ts';
@@ -58,30 +58,21 @@ export class GroupPolicies {
   /** Throws in Fabric's words if a policy is invalid. */
   constructor(msps: MspManager, group: ConfigGroup, path = rootGroup) {
     this.#path = path;
-    this.groups = new Map(
-      [...group.groups].map(([name, inner]) => [
-        name,
-        new GroupPolicies(msps, inner, `${path}/${name}`),
-      ]),
+    this.groups = mapValues(
+      group.groups,
+      (inner, name) => new GroupPolicies(msps, inner, `${path}/${name}`),
     );
-    const policies = new Map<string, Evaluator>();
-    for (const [name, { policy }] of group.policies) {
+    this.policies = mapValues(group.policies, ({ policy }, name) => {
       if (policy === undefined) throw new ConfigError(`policy ${name} at path ${path} was nil`);
-      policies.set(name, this.#evaluator(msps, name, policy));
-    }
-    this.policies = policies;
+      return this.#evaluator(msps, name, policy);
+    });
   }
 
   #evaluator(msps: MspManager, name: string, { type, value }: Policy): Evaluator {
     const place = `policy ${name} at path ${this.#path}`;
     switch (type) {
-      case policyTypes.signature: {
-        const policy = compile(place, 'SignaturePolicy', () => new SignaturePolicy(msps, value));
-        return {
-          evaluate: ({ identities }) => policy.evaluate(identities),
-          isSatisfiable: () => policy.isSatisfiable(),
-        };
-      }
+      case policyTypes.signature:
+        return compile(place, 'SignaturePolicy', () => new SignaturePolicy(msps, value));
       case policyTypes.implicitMeta:
         return compile(`implicit ${place}`, 'ImplicitMetaPolicy', () => this.#implicitMeta(value));
       default:

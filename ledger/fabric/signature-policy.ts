@@ -42,7 +42,7 @@ export class SignaturePolicy {
   }
 
   /** Undefined if the identities satisfy the policy, else the reason. */
-  evaluate(identities: readonly Identity[]): string | undefined {
+  evaluate({ identities }: { readonly identities: readonly Identity[] }): string | undefined {
     const isSatisfied = evaluate(this.#rule, identities, new Uint8Array(identities.length));
     return isSatisfied ? undefined : 'signature set did not satisfy policy';
   }

@@ -19,7 +19,7 @@ import { applyUpdate } from './authorise.ts';
 import { checkBftConfig, checkBftOperation } from './bft.ts';
 import { hasConsenterIds, hasOrganizationEndpoints } from './capabilities.ts';
 import { accessPolicy, FabricConfig } from './config.ts';
-import { encodeConfig, equalConfigs, parseConfig } from './config-tree.ts';
+import { encodeConfig, equalConfigs, mapValues, parseConfig } from './config-tree.ts';
 import { encodeCountersInForce } from './counters-in-force.ts';
 import { openConfigUpdate, openEnvelope, parseConfigEnvelope } from './envelopes.ts';
 import { faultModelPolicyName, findFaultModelPolicy } from './fault-model-policy.ts';
@@ -218,10 +218,9 @@ function checkTransition(current: FabricConfig, next: FabricConfig): void {
       throw new ConfigError(`${error}: endpoints of org ${name} are missing`);
     }
   }
-  const mspsOf = (organizations: typeof before.orderer.organizations) =>
-    new Map([...organizations].map(([name, { msp }]) => [name, msp]));
-  const orderers = [before, after].map(({ orderer }) => mspsOf(orderer.organizations));
-  checkMspIds('orderer', orderers[0], orderers[1]);
+  const orderersOf = ({ orderer }: typeof before) =>
+    mapValues(orderer.organizations, ({ msp }) => msp);
+  checkMspIds('orderer', orderersOf(before), orderersOf(after));
   if (before.applications !== undefined && after.applications === undefined) {
     throw new ConfigError('current config has application section, but new config does not');
   }

@@ -18,17 +18,9 @@ import { parseDeferringKey } from '../x509/certificate.ts';
 import { parseRevocationList } from '../x509/revocation-list.ts';
 import { decodeUtf8 } from '../x509/text.ts';
 import { CertificateAuthorities, parsePem } from './certificate-authorities.ts';
-import { Member, type Organization } from './member.ts';
+import { Member, type MspRules, type Organization } from './member.ts';
 import { decodeMspConfig, type FabricMspConfig } from './msp-config.ts';
 import { type NodeOuRules, OrganizationalUnits } from './organizational-units.ts';
-
-/** The rules that depend on the capabilities of the channel. */
-export type MspRules = {
-  readonly nodeOus: NodeOuRules;
-  /** True if principals can be combined, and can require a known signer. */
-  readonly combinesPrincipals: boolean;
-  readonly acceptsEd25519: boolean;
-};
 
 const hashFunctions: ReadonlyMap<string, HashAlgorithm> = new Map([
   ['SHA256', 'sha256'],
@@ -46,19 +38,22 @@ export class FabricMsp implements Organization {
   readonly tlsIntermediates: readonly Uint8Array[];
   readonly authorities: CertificateAuthorities;
   readonly organizationalUnits: OrganizationalUnits;
-  readonly hasAllRoles: boolean;
-  readonly isLimited: boolean;
-  readonly acceptsEd25519: boolean;
+  readonly rules: MspRules;
   readonly #crypto: CertificateCrypto;
   readonly #signatureHashFamily: string;
   readonly #admins: readonly Member[];
-  readonly #principalMembers = new ByteCache<Member>(principalMembersMax);
+  /** The member that a principal names by its msp.SerializedIdentity; undefined if it is none of this organisation. */
+  readonly principalMembers = new ByteCache({ entriesMax: principalMembersMax }, (identity) => {
+    const isOwn = decodeUtf8(getBytes(identity, proto.SerializedIdentity.mspid)) === this.id;
+    return isOwn ? this.member(getBytes(identity, proto.SerializedIdentity.idBytes)) : undefined;
+  });
 
   /** `bytes`: msp.FabricMSPConfig. Throws if the config is invalid. */
   constructor(crypto: CertificateCrypto, bytes: Uint8Array, rules: MspRules) {
     const config = decodeMspConfig(bytes);
     if (config === undefined) throw new Error('failed unmarshalling fabric msp config');
     this.#crypto = crypto;
+    this.rules = rules;
     this.id = config.name;
     this.tlsRoots = config.tlsRootCerts;
     this.tlsIntermediates = config.tlsIntermediateCerts;
@@ -67,15 +62,13 @@ export class FabricMsp implements Organization {
     if (config.signingIdentity) throw new Error('KeyMaterial not found in SigningIdentityInfo');
     this.authorities.checkTlsAuthorities(this.tlsRoots, this.tlsIntermediates);
     this.organizationalUnits = new OrganizationalUnits(config, rules.nodeOus, this.authorities);
-    this.hasAllRoles = rules.nodeOus === 'all' && this.organizationalUnits.hasRoles;
-    this.isLimited = !rules.combinesPrincipals;
-    this.acceptsEd25519 = rules.acceptsEd25519;
+
     this.#admins = config.admins.map((pem) => {
       const admin = this.#member(pem);
       if (typeof admin === 'string') throw new Error(admin);
       return admin;
     });
-    this.#checkAdmins(rules);
+    this.#checkAdmins();
   }
 
   /** The member with this certificate in PEM; undefined if it cannot be one. Not yet validated. */
@@ -84,19 +77,9 @@ export class FabricMsp implements Organization {
     return typeof member === 'string' ? undefined : member;
   }
 
+  /** True if the config contains this certificate as an administrator's. */
   isNamedAdmin(certificate: Uint8Array): boolean {
     return this.#admins.some((admin) => equalBytes(admin.certificate, certificate));
-  }
-
-  principalMember(identity: Uint8Array): Member | undefined {
-    const known = this.#principalMembers.get(identity);
-    if (known !== undefined) return known;
-    const isOwn = decodeUtf8(getBytes(identity, proto.SerializedIdentity.mspid)) === this.id;
-    const member = isOwn
-      ? this.member(getBytes(identity, proto.SerializedIdentity.idBytes))
-      : undefined;
-    if (member !== undefined) this.#principalMembers.set(identity, member);
-    return member;
   }
 
   /** Returns the reason if the certificate cannot be a member's. */
@@ -127,7 +110,8 @@ export class FabricMsp implements Organization {
     };
   }
 
-  #checkAdmins({ nodeOus }: MspRules): void {
+  #checkAdmins(): void {
+    const { nodeOus } = this.rules;
     const { hasRoles } = this.organizationalUnits;
     const hasAdminOu = hasRoles && this.organizationalUnits.hasRoleOu('admin');
     if (nodeOus === 'all' && this.#admins.length === 0 && !hasAdminOu)

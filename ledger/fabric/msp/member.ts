@@ -8,28 +8,31 @@ import type { Chain } from '../x509/chain.ts';
 import { organizationalUnit, valuesOf } from '../x509/distinguished-name.ts';
 import { decodeUtf8 } from '../x509/text.ts';
 import type { CertificateAuthorities, SanitizedCertificate } from './certificate-authorities.ts';
+
 import { isWellFormed, type NodeRole } from './msp-config.ts';
-import type { AssignedOus, OrganizationalUnits } from './organizational-units.ts';
+import type { AssignedOus, NodeOuRules, OrganizationalUnits } from './organizational-units.ts';
 import { mspRoles, principalKinds, satisfiesAll } from './principal.ts';
+
+/** The rules that depend on the capabilities of the channel. */
+export type MspRules = {
+  readonly nodeOus: NodeOuRules;
+  /** True if principals can be combined, and can require a known signer. */
+  readonly combinesPrincipals: boolean;
+  readonly acceptsEd25519: boolean;
+};
 
 /** The organisation, as its members need it. */
 export interface Organization {
   readonly id: string;
   readonly authorities: CertificateAuthorities;
   readonly organizationalUnits: OrganizationalUnits;
-  /** True if organizational units can make a member an administrator or an orderer. */
-  readonly hasAllRoles: boolean;
-  readonly isLimited: boolean;
-  readonly acceptsEd25519: boolean;
-  /** True if the config contains this certificate as an administrator's. */
+  readonly rules: MspRules;
+  readonly principalMembers: ByteCache<Member | undefined>;
   isNamedAdmin(certificate: Uint8Array): boolean;
-  /** The member in a principal; undefined if it is none of this organisation. */
-  principalMember(identity: Uint8Array): Member | undefined;
 }
 
 /** Verdicts on principals that are kept. Longer principals are certificates, and quickly compared. */
-const principalsMax = 64;
-const principalBytesMax = 256;
+const cacheLimits = { entriesMax: 64, keyBytesMax: 256 };
 
 export class Member {
   readonly mspId: string;
@@ -38,7 +41,11 @@ export class Member {
   readonly notAfterMs: number;
   readonly #organization: Organization;
   readonly #sanitized: SanitizedCertificate;
-  readonly #principals = new ByteCache<boolean>(principalsMax);
+  readonly #principals = new ByteCache(cacheLimits, (principal) =>
+    satisfiesAll(principal, this.#organization.rules.combinesPrincipals, (kind, content) =>
+      this.#satisfiesOne(kind, content),
+    ),
+  );
   #chain: Chain | string | undefined;
   #assignedOus: AssignedOus | undefined;
   /** `null` as long as the certificate was not validated. */
@@ -60,13 +67,7 @@ export class Member {
   }
 
   satisfies(principal: Uint8Array): boolean {
-    const known = this.#principals.get(principal);
-    if (known !== undefined) return known;
-    const isSatisfied = satisfiesAll(principal, this.#organization.isLimited, (kind, content) =>
-      this.#satisfiesOne(kind, content),
-    );
-    if (principal.length <= principalBytesMax) this.#principals.set(principal, isSatisfied);
-    return isSatisfied;
+    return this.#principals.get(principal);
   }
 
   roleError(role: NodeRole): string | undefined {
@@ -75,7 +76,7 @@ export class Member {
 
   #satisfiesOne(kind: number, content: Uint8Array): boolean {
     if (kind === principalKinds.identity) {
-      const other = this.#organization.principalMember(content);
+      const other = this.#organization.principalMembers.get(content);
       const isSame = other !== undefined && equalBytes(other.certificate, this.certificate);
       return isSame && this.validate() === undefined;
     }
@@ -93,7 +94,8 @@ export class Member {
     const role = mspRoles[number];
     if (role === undefined) return false;
     if (role === 'admin' && this.#organization.isNamedAdmin(this.certificate)) return true;
-    if ((role === 'admin' || role === 'orderer') && !this.#organization.hasAllRoles) return false;
+    if ((role === 'admin' || role === 'orderer') && this.#organization.rules.nodeOus !== 'all')
+      return false;
     if (this.validate() !== undefined) return false;
     return role === 'member' || this.roleError(role) === undefined;
   }
@@ -108,9 +110,9 @@ export class Member {
   }
 
   #validate(): string | undefined {
-    const { authorities, organizationalUnits, acceptsEd25519 } = this.#organization;
+    const { authorities, organizationalUnits, rules } = this.#organization;
     const { algorithm } = this.key;
-    if (algorithm === 'rsa' || (algorithm === 'ed25519' && !acceptsEd25519))
+    if (algorithm === 'rsa' || (algorithm === 'ed25519' && !rules.acceptsEd25519))
       return `could not validate identity's public key algorithm: ${algorithm === 'rsa' ? 'RSA' : 'Ed25519'} is not supported`;
     const chain = this.#findChain();
     if (typeof chain === 'string') return `could not obtain certification chain: ${chain}`;

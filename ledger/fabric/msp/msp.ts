@@ -10,7 +10,8 @@ import { proto } from '../../protobuf-fields.ts';
 import { layouts } from '../../protobuf-layouts.ts';
 import { readMessage } from '../../protobuf-messages.ts';
 import { decodeUtf8 } from '../x509/text.ts';
-import { FabricMsp, type MspRules } from './fabric-msp.ts';
+import { FabricMsp } from './fabric-msp.ts';
+import type { MspRules } from './member.ts';
 import { isWellFormed } from './msp-config.ts';
 
 /** One signature over one message, as Fabric's policies take it. */
@@ -86,16 +87,18 @@ function idemixMsp(config: Uint8Array, level: MspLevel): Msp {
   return { id, tlsRoots: [], tlsIntermediates: [], member: () => undefined };
 }
 
-/** The least number of identities that is kept; the most is twice that. */
-const identitiesMax = 1_000;
-/** Longer identities are not kept. They have about 900 bytes. */
-const cachedBytesMax = 8_192;
+/** The cache keeps at least so many identities, and at most twice as many. They have about 900 bytes. */
+const cacheLimits = { entriesMax: 1_000, keyBytesMax: 8_192 };
 
 /** The organisations of a channel. */
 export class MspManager {
   readonly msps: readonly Msp[];
   readonly #mspById: ReadonlyMap<string, Msp>;
-  readonly #identities = new ByteCache<Identity>(identitiesMax);
+  readonly #identities = new ByteCache(cacheLimits, (identity) => {
+    const mspId = decodeUtf8(getBytes(identity, proto.SerializedIdentity.mspid));
+    const msp = mspId === undefined ? undefined : this.#mspById.get(mspId);
+    return msp?.member(getBytes(identity, proto.SerializedIdentity.idBytes));
+  });
 
   constructor(msps: readonly Msp[]) {
     this.msps = msps;
@@ -107,13 +110,6 @@ export class MspManager {
    * certificate is malformed or not issued by the organisation. It may still be invalid.
    */
   identity(serializedIdentity: Uint8Array): Identity | undefined {
-    const known = this.#identities.get(serializedIdentity);
-    if (known !== undefined) return known;
-    const mspId = decodeUtf8(getBytes(serializedIdentity, proto.SerializedIdentity.mspid));
-    const msp = mspId === undefined ? undefined : this.#mspById.get(mspId);
-    const identity = msp?.member(getBytes(serializedIdentity, proto.SerializedIdentity.idBytes));
-    if (identity !== undefined && serializedIdentity.length <= cachedBytesMax)
-      this.#identities.set(serializedIdentity, identity);
-    return identity;
+    return this.#identities.get(serializedIdentity);
   }
 }

@@ -104,7 +104,7 @@ export class OrganizationalUnits {
       if (++count > 1) break;
     }
     if (count === 1) return undefined;
-    const [none, several] = roleErrors[this.#rules];
+    const [none, several] = roleErrors[this.#rules === 'none' ? 'all' : this.#rules];
     return `the identity ${count === 0 ? none : several}. OUs: ${format(assigned)}, MSP: [${this.#mspId}]`;
   }
 }
@@ -115,19 +115,16 @@ const knownRoles: Readonly<Record<NodeOuRules, readonly NodeRole[]>> = {
   all: nodeRoles,
 };
 
-const allRoleErrors = [
-  'does not have an OU that resolves to client, peer, orderer, or admin role',
-  'must have a client, a peer, an orderer, or an admin OU role to be valid, not a combination of them',
-] as const;
-
 /** For an identity without a role, and for one with several. */
-const roleErrors: Readonly<Record<NodeOuRules, readonly [string, string]>> = {
-  none: allRoleErrors,
+const roleErrors = {
   'client and peer': [
     'does not have an OU that resolves to client or peer',
     'must be a client or a peer identity to be valid, not a combination of them',
   ],
-  all: allRoleErrors,
+  all: [
+    'does not have an OU that resolves to client, peer, orderer, or admin role',
+    'must have a client, a peer, an orderer, or an admin OU role to be valid, not a combination of them',
+  ],
 };
 
 function format({ names, certifiersId }: AssignedOus): string {

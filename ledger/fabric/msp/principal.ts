@@ -17,12 +17,12 @@ export const principalKinds = {
 export const mspRoles = ['member', 'admin', 'client', 'peer', 'orderer'] as const;
 
 /**
- * True if the principal is well-formed, and all that it combines are satisfied. `isLimited`: true for
+ * True if the principal is well-formed, and all that it combines are satisfied. `mayCombine`: false for
  * MSP levels below v1.3, which support neither combined principals nor anonymity.
  */
 export function satisfiesAll(
   principal: Uint8Array,
-  isLimited: boolean,
+  mayCombine: boolean,
   isSatisfied: (kind: number, content: Uint8Array) => boolean,
 ): boolean {
   // Principals can be nested to any depth.
@@ -30,7 +30,7 @@ export function satisfiesAll(
   for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
     const kind = getUint(next, proto.MSPPrincipal.principalClassification) | 0;
     const content = getBytes(next, proto.MSPPrincipal.principal);
-    if (!isWellFormed(next) || (isLimited && kind >= principalKinds.anonymity)) return false;
+    if (!isWellFormed(next) || (!mayCombine && kind >= principalKinds.anonymity)) return false;
     if (kind === principalKinds.combined) {
       const parts = getRepeatedBytes(content, proto.CombinedPrincipal.principals);
       if (parts.length === 0) return false;

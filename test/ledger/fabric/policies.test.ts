@@ -174,7 +174,8 @@ t.test('policies: random rules have the verdict of the greedy assignment', async
     );
     const { value } = signaturePolicy(encodeRule(root), ...[0, 1, 2, 3].map(principal));
     const verdict =
-      new SignaturePolicy(noMsps, value).evaluate(fakeIdentities(table)) === undefined;
+      new SignaturePolicy(noMsps, value).evaluate({ identities: fakeIdentities(table) }) ===
+      undefined;
     if (verdict) satisfied++;
     if (verdict !== expected(root, table, [])) t.fail(`seed ${seed}`);
   }
@@ -189,7 +190,7 @@ t.test('policies: an assignment is never revised', async (t) => {
   ];
   const verdict = (rule: Rule) => {
     const { value } = signaturePolicy(encodeRule(rule), principal(0), principal(1));
-    return new SignaturePolicy(noMsps, value).evaluate(fakeIdentities(table));
+    return new SignaturePolicy(noMsps, value).evaluate({ identities: fakeIdentities(table) });
   };
   t.equal(verdict({ count: 2, rules: [0, 1] }), 'signature set did not satisfy policy');
   t.equal(verdict({ count: 2, rules: [1, 0] }), undefined);
@@ -227,9 +228,9 @@ t.test('policies: thousands of certificates cost one check for each signature', 
     ...certificates.map((_, index) => principals.identity(identity(index))),
   );
   const policyOfAll = new SignaturePolicy(msps, value);
-  t.equal(policyOfAll.evaluate(identities), undefined);
+  t.equal(policyOfAll.evaluate({ identities }), undefined);
   t.equal(checks, 500);
-  t.match(policyOfAll.evaluate(identities.slice(1)), /did not satisfy/);
+  t.match(policyOfAll.evaluate({ identities: identities.slice(1) }), /did not satisfy/);
 });
 
 t.test('policies: too many rules or levels are refused', async (t) => {

@@ -131,12 +131,12 @@ t.test('msp: the number of cached identities is limited, and those in use stay',
 });
 
 t.test('cache: keys with equal hashes do not replace each other', async (t) => {
-  const cache = new ByteCache<number>(100);
+  const cache = new ByteCache({ entriesMax: 100 }, (_, value: number | undefined) => value);
   // The hash covers the length and the last 64 bytes.
   const key = (index: number) => concat([Uint8Array.of(index), new Uint8Array(64)]);
-  for (let index = 0; index < 6; index++) cache.set(key(index), index);
+  for (let index = 0; index < 6; index++) cache.get(key(index), index);
   t.strictSame(
-    Array.from({ length: 7 }, (_, index) => cache.get(key(index))),
+    Array.from({ length: 7 }, (_, index) => cache.get(key(index), undefined)),
     [0, 1, 2, 3, 4, 5, undefined],
   );
 });
