@@ -201,6 +201,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'client/light/',
       'proofs/',
       'base/io/',
+      'p-limit',
       'node:',
     ],
     types: [...services, 'orderer/catch-up/'],
@@ -230,7 +231,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'orderer/recovery/': { imports: [...formats, 'base/io/', 'node:'], types: services },
   'orderer/journal/': { imports: ['node:assert', 'node:zlib', 'ledger/bulk/', 'base/io/'] },
-  'orderer/evidence/': { imports: [...formats, 'base/io/'] },
+  'orderer/evidence/': { imports: [...formats, 'base/io/', 'p-limit'] },
   // It chooses the protocol of an epoch.
   'orderer/epoch/': {
     imports: [...formats, 'orderer/consensus/'],
@@ -317,7 +318,7 @@ const layers: Readonly<Record<string, Rule>> = {
 
   'ledger/coordination/': { imports: [], types: pureLedger },
   'ledger/verify/': { imports: pureLedger },
-  'ledger/store/': { imports: ['ledger/', 'base/io/', 'level', 'node:'] },
+  'ledger/store/': { imports: ['ledger/', 'base/io/', 'level', 'p-limit', 'node:'] },
   'ledger/updates/': { imports: [...pureLedger, 'ledger/crypto/'] },
   'ledger/consortium/': { imports: [...pureLedger, 'ledger/crypto/'] },
   'ledger/fabric/updates/': { imports: [...pureLedger, 'ledger/crypto/'] },

@@ -4,6 +4,7 @@
  * if the database is new, lost or damaged. Each write is a valid state, so an interrupted run goes on
  * at the next start.
  */
+
 import type { Folder } from '../../base/io/disk.ts';
 import { toHex } from '../../base/text.ts';
 import type { Crypto } from '../crypto-interface.ts';
@@ -12,7 +13,7 @@ import type { OnProgress } from '../store-interface.ts';
 import type { BlockNumber } from '../types.ts';
 import type { BlockFiles } from './block-files.ts';
 import { isCopies, markerOf } from './file-names.ts';
-import { DamagedDatabaseError, type OpenDatabase } from './key-value-database.ts';
+import type { OpenDatabase } from './level-database.ts';
 import {
   findUnmarkedRange,
   isStored,
@@ -21,7 +22,7 @@ import {
   writePruningMarks,
 } from './pruning-marks.ts';
 import { type FoundBlock, RecordDatabase } from './record-database.ts';
-import type { Head } from './record-keys.ts';
+import { DamagedDatabaseError, type Head } from './record-keys.ts';
 import type { EntryPlace, PlacedEntry, ScanRange } from './scan-entries.ts';
 import { entryHeaderBytes, hasValidChecksum, headerHashOf, parseHeader } from './segment-entry.ts';
 

@@ -3,6 +3,7 @@
  * background, several in one write; the tip file is updated after each write.
  */
 
+import pLimit from 'p-limit';
 import type { DualSlotFile } from '../../base/io/dual-slot-file.ts';
 import { fromHex, toHex } from '../../base/text.ts';
 import { headerHash as hashHeader, parseBlockHeader } from '../block.ts';
@@ -16,11 +17,11 @@ import type {
 } from '../store-interface.ts';
 import type { BlockNumber, Digest } from '../types.ts';
 import { assertFollows, verifiedEntry } from './block-integrity.ts';
+import type { StoredChain } from './disk-chain.ts';
 import type { HashIndex } from './hash-index.ts';
 import { isStored, type StoredRange } from './pruning-marks.ts';
 import { RecentBlocks } from './recent-blocks.ts';
 import { type Entry, encodeSummary, headerHashOf } from './segment-entry.ts';
-import type { StoredChain } from './stored-chain.ts';
 
 /** Delay between the first buffered block and the write. A write starts earlier if this many blocks or bytes are buffered. */
 const writeDelayMs = 100;
@@ -62,8 +63,8 @@ export class ChainStore implements ChainWriter {
   tip: Uint8Array;
   readonly #dependencies: ChainStoreDependencies;
   readonly #onDurable = new Set<(height: number) => void>();
-  /** Settles when the last action of `#betweenPrunings` has ended. */
-  #pruned: Promise<unknown> = Promise.resolve();
+  /** Runs one pruning, or one other use of the marks, at a time. */
+  readonly #betweenPrunings = pLimit(1);
   /** Cancels the scheduled write. */
   #cancelWrite: (() => void) | undefined;
   #writing: Promise<void> | undefined;
@@ -189,12 +190,6 @@ export class ChainStore implements ChainWriter {
     ];
   }
 
-  #betweenPrunings<T>(action: () => Promise<T>): Promise<T> {
-    const result = this.#pruned.then(action);
-    this.#pruned = result.catch(() => {});
-    return result;
-  }
-
   async #prune({ oldest, previousHash, kept }: ChainStart): Promise<void> {
     const { crypto, chain, index } = this.#dependencies;
     if (oldest <= this.oldest || this.#closed !== undefined) return;
@@ -237,7 +232,7 @@ export class ChainStore implements ChainWriter {
     this.#cancelWrite?.();
     try {
       await index.close();
-      await this.#pruned;
+      await this.#betweenPrunings(() => {});
     } finally {
       await tip.close().finally(() => chain.close());
     }

@@ -4,32 +4,38 @@
  */
 
 import { join } from 'node:path';
+import pLimit from 'p-limit';
 import type { BlockRecord } from '../block-record.ts';
 import type { Damage, PruningPoint } from '../store-interface.ts';
 import type { BlockNumber, Digest } from '../types.ts';
 import { openRecords, type RecordSources, rebuildRecords } from './build-records.ts';
 import { fileNames } from './file-names.ts';
-import { DamagedDatabaseError } from './key-value-database.ts';
 import { isStored, markNamesOf, type StoredRange, writePruningMarks } from './pruning-marks.ts';
 import { readEntries, readEntriesInto, readShortIds } from './read-entries.ts';
 import type { RecordDatabase } from './record-database.ts';
-import { type StoredBlockValue, toBlockRecord } from './record-keys.ts';
+import {
+  DamagedDatabaseError,
+  type Head,
+  type StoredBlockValue,
+  toBlockRecord,
+} from './record-keys.ts';
 import type { Entry } from './segment-entry.ts';
-import type { ChainEnd, StoredChain } from './stored-chain.ts';
 
 export type DiskChainOptions = RecordSources & {
   /** Called if the database cannot be rebuilt while the chain is open. */
   readonly onFatal: (error: Error) => void;
 };
 
-export class DiskChain implements StoredChain {
+/** What the store uses of the chain, and what the simulation replaces. Callers ask only for blocks below its height. */
+export type StoredChain = Pick<DiskChain, keyof DiskChain>;
+
+export class DiskChain {
   readonly #options: DiskChainOptions;
   range: StoredRange;
   /** The database that was opened last. During a rebuild it is closed, and keeps its head. */
   #records: RecordDatabase;
   #rebuilding: Promise<void> | undefined;
-  /** Settles when the last call of `storeCopies` has ended. */
-  #copied: Promise<unknown> = Promise.resolve();
+  readonly #copyInTurn = pLimit(1);
   #isClosing = false;
 
   private constructor(options: DiskChainOptions, range: StoredRange, records: RecordDatabase) {
@@ -52,7 +58,7 @@ export class DiskChain implements StoredChain {
     return chain;
   }
 
-  get end(): ChainEnd {
+  get end(): Pick<Head, 'height' | 'hash' | 'timeMs'> {
     return this.#records.head;
   }
 
@@ -98,10 +104,12 @@ export class DiskChain implements StoredChain {
     );
   }
 
+  /** The records of the blocks [from, to); undefined for a block that is pruned or lost. */
   async records(from: BlockNumber, to: BlockNumber): Promise<(BlockRecord | undefined)[]> {
     return (await this.#values(from, to)).map((value) => value && toBlockRecord(value));
   }
 
+  /** Blocks the event loop while it reads. Undefined if the hash is not known at present. */
   hashSync(number: BlockNumber): Digest | undefined {
     try {
       const value = this.#records.blockSync(number);
@@ -115,10 +123,15 @@ export class DiskChain implements StoredChain {
     }
   }
 
+  /**
+   * The entries of the blocks [from, to); undefined for one whose header or summary is damaged. The
+   * blocks in them are not checked.
+   */
   async entries(from: BlockNumber, to: BlockNumber): Promise<(Entry | undefined)[]> {
     return readEntries(this.#options.files, await this.#values(from, to));
   }
 
+  /** The first entries of [from, to) that one read brings into `buffer`, as views; possibly none. */
   async entriesInto(from: BlockNumber, to: BlockNumber, buffer: Uint8Array) {
     const [first] = await this.#values(from, from + 1);
     if (first === undefined) return [];
@@ -127,10 +140,12 @@ export class DiskChain implements StoredChain {
     return readEntriesInto(this.#options.files, await this.#values(from, end), buffer);
   }
 
+  /** The short envelope IDs of each of the blocks [from, to); undefined where they are lost. */
   async shortIds(from: BlockNumber, to: BlockNumber): Promise<(Uint8Array | undefined)[]> {
     return readShortIds(this.#options, await this.#values(from, to));
   }
 
+  /** A config block from the database; undefined for other blocks. */
   configBlock(number: BlockNumber): Promise<Uint8Array | undefined> {
     return this.#use((records) => records.configBlock(number));
   }
@@ -143,6 +158,7 @@ export class DiskChain implements StoredChain {
     });
   }
 
+  /** Blocks from `from` on that stand in one of these lists, in any order: at least the first `count`. */
   listedBlocks(lists: readonly string[], from: BlockNumber, count: number): Promise<BlockNumber[]> {
     return this.#use(async (records) => {
       await records.checked;
@@ -152,32 +168,34 @@ export class DiskChain implements StoredChain {
     });
   }
 
+  /** Appends blocks. They are durable when the promise resolves, and must not change before. */
   async append(entries: readonly Entry[]): Promise<void> {
     const placed = await this.#options.files.append(entries);
     // One sync for each segment bounds what the next start must read after a power failure.
     await this.#use((records) => records.add(placed, placed[0]!.place.offset === 0));
   }
 
+  /** Durably stores copies of blocks, which are read from then on and survive pruning. */
   storeCopies(entries: readonly Entry[]): Promise<void> {
     const { files } = this.#options;
     for (const { number } of entries) files.abandonSegmentOf(number);
-    const copied = this.#copied.then(async () => {
+    return this.#copyInTurn(async () => {
       const placed = await files.appendCopies(entries);
       await this.#use((records) => records.replace(placed, files.copiesBytes));
     });
-    this.#copied = copied.catch(() => {});
-    return copied;
   }
 
   pruningPoints(): Promise<PruningPoint[]> {
     return this.#options.files.pruningPoints();
   }
 
+  /** Durably changes `range`. */
   async markPruned(range: StoredRange): Promise<void> {
     await writePruningMarks(this.#options.folder, range);
     this.range = range;
   }
 
+  /** Deletes what is outside `range`. A chain that ends before it continues there. */
   async removePruned(): Promise<void> {
     // The files first: deleting records takes space, which a full disk does not have before.
     await this.#options.files.removeBelow(this.range.oldest);
@@ -185,6 +203,7 @@ export class DiskChain implements StoredChain {
     await this.#use((records) => records.reclaim());
   }
 
+  /** Compares the marks on disk with `range`, and writes the missing ones again. */
   async checkMarks(): Promise<Damage[]> {
     const { folder } = this.#options;
     const names = new Set(await folder.list());
@@ -193,6 +212,7 @@ export class DiskChain implements StoredChain {
     return missing.map((name) => ({ subject: join(folder.path, name), why: 'it is missing' }));
   }
 
+  /** Reads the whole database from the disk, and rebuilds it if it is damaged. */
   async checkDatabase(): Promise<Damage[]> {
     const subject = join(this.#options.folder.path, '..', fileNames.database);
     const found: Damage[] = [];
@@ -205,13 +225,14 @@ export class DiskChain implements StoredChain {
     return found;
   }
 
+  /** Makes later reads open their files again. An open file can be read after it was deleted or replaced. */
   closeReadFiles(): Promise<void> {
     return this.#options.files.closeReadFiles();
   }
 
   async close(): Promise<void> {
     this.#isClosing = true;
-    await this.#copied;
+    await this.#copyInTurn(() => {});
     await this.#rebuilding?.catch(() => {}); // `onFatal` has the error.
     await this.#records.close().finally(() => this.#options.files.close());
   }

@@ -7,14 +7,15 @@
  * Opening a database writes to it, and only one process can open it. So a copy is opened, with links
  * to the intact tables, which LevelDB never changes. The original stays as it is.
  */
+
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Folder } from '../../base/io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { isSegment } from './file-names.ts';
-import { DamagedDatabaseError } from './key-value-database.ts';
 import { openLevel } from './level-database.ts';
 import { findDamagedParts, isTable, readTable } from './level-tables.ts';
+import { DamagedDatabaseError } from './record-keys.ts';
 import { type Entry, hasValidChecksum, isValidSummary } from './segment-entry.ts';
 import { guardNames } from './version-guards.ts';
 

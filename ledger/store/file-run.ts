@@ -1,5 +1,5 @@
 /**
- * A sorted run in a file, written by `run-writer.ts`. It is valid if the checksum at its end
+ * A sorted run in a file, written by `merge-runs.ts`. It is valid if the checksum at its end
  * matches.
  *
  *     pages of 512 entries, sorted

@@ -2,10 +2,12 @@
  * Opens LevelDB, and tells its damage from other errors. A damaged database is never repaired: the
  * store deletes it, and builds it again from the files of blocks.
  */
+
 import { Level } from 'level';
+import pLimit from 'p-limit';
 import { checkDisk, type Folder, isDamageError, readFileSize } from '../../base/io/disk.ts';
-import { type Change, DamagedDatabaseError, type KeyValueDatabase } from './key-value-database.ts';
 import { findDamagedParts, isTable, readTable } from './level-tables.ts';
+import { type Change, DamagedDatabaseError } from './record-keys.ts';
 
 /**
  * A process may have many idle channels, so the buffers are small. Tables are mapped into memory and
@@ -92,7 +94,14 @@ async function checkTable(folder: Folder, name: string): Promise<void> {
     throw new DamagedDatabaseError(`the table ${name} has a wrong checksum`);
 }
 
-class LevelDatabase implements KeyValueDatabase {
+/** Tests of interrupted writes replace the database by one in memory. */
+export type KeyValueDatabase = Pick<LevelDatabase, keyof LevelDatabase>;
+/** `isCleared`: deletes the contents first. */
+export type OpenDatabase = (isCleared: boolean) => Promise<KeyValueDatabase>;
+
+/** Each method may throw a `DamagedDatabaseError`, and may also return wrong values without an error. */
+class LevelDatabase {
+  /** Settles when the files have been checked for damage that hides keys. */
   readonly checked: Promise<void>;
   readonly #folder: Folder;
   readonly #takeLock: TakeLock;
@@ -101,8 +110,7 @@ class LevelDatabase implements KeyValueDatabase {
   readonly #calls = new Set<Promise<unknown>>();
   /** Calls wait for it. If it fails, it stays, and they get its error. */
   #reopening: Promise<void> | undefined;
-  /** Settles when the last call of `#reopenInTurn` has ended. */
-  #lastReopening = Promise.resolve();
+  readonly #reopenings = pLimit(1);
   #releaseLock: (() => Promise<void>) | undefined;
   #isChecked = false;
   #isClosing = false;
@@ -137,6 +145,7 @@ class LevelDatabase implements KeyValueDatabase {
     return this.#call(() => this.#level.getMany(keys as string[]));
   }
 
+  /** Blocks the event loop while it reads. May find nothing while `reclaim` runs. */
   getSync(key: string): string | undefined {
     if (this.#reopening !== undefined) return undefined;
     try {
@@ -146,10 +155,12 @@ class LevelDatabase implements KeyValueDatabase {
     }
   }
 
+  /** The first `limit` keys in [from, to), with their values. */
   range(from: string, to: string, limit: number): Promise<[string, string][]> {
     return this.#call(() => this.#level.iterator({ gte: from, lt: to, limit }).all());
   }
 
+  /** Applies all changes or none. Unless `isSynced`, a power failure may undo them. */
   write(changes: readonly Change[], isSynced: boolean): Promise<void> {
     return this.#call(() => {
       // A chained batch takes half the time of an array.
@@ -162,27 +173,23 @@ class LevelDatabase implements KeyValueDatabase {
     });
   }
 
+  /** Frees the disk space of the deleted keys in [from, to). One call at a time. */
   async reclaim(from: string, to: string): Promise<void> {
     // A compaction would give new checksums to the damage in unchecked tables. The next call makes up for it.
     if (!this.#isChecked) return;
     await this.#call(() => (this.#level as CompactingLevel).compactRange(from, to));
-    if (await hasLongHistory(this.#folder)) await this.#reopenInTurn();
+    if (await hasLongHistory(this.#folder)) await this.#reopenings(() => this.#reopenUnderLock());
   }
 
-  /** LevelDB reads its log and its manifest only when it is opened. */
+  /** Verifies the checksums of the files, and forgets all that only the memory has. LevelDB reads its log and its manifest only when it is opened. */
   async readFilesAgain(): Promise<void> {
     await this.checked;
     for (const name of (await this.#folder.list()).filter(isTable))
       if (!this.#isClosing) await checkTable(this.#folder, name);
-    await this.#reopenInTurn();
+    await this.#reopenings(() => this.#reopenUnderLock());
   }
 
-  #reopenInTurn(): Promise<void> {
-    const reopened = this.#lastReopening.then(() => this.#reopenUnderLock());
-    this.#lastReopening = reopened.catch(() => {});
-    return reopened;
-  }
-
+  /** Call through `#reopenings`. */
   async #reopenUnderLock(): Promise<void> {
     await this.#reopening; // rejects if an earlier one has failed
     if (this.#isClosing) return;
@@ -205,7 +212,7 @@ class LevelDatabase implements KeyValueDatabase {
   async close(): Promise<void> {
     this.#isClosing = true;
     await this.checked.catch(() => {});
-    await this.#lastReopening;
+    await this.#reopenings(() => {});
     await this.#level.close().finally(() => this.#releaseLock?.());
   }
 }

@@ -14,16 +14,17 @@
  * Each start verifies the checksums of LevelDB's tables. A bit that flips later can hide a key for a hash or a
  * creator, but never a record, and a table that shrinks can end the process.
  */
+
 import type { Folder } from '../../base/io/disk.ts';
 import { DualSlotFile, type SlotValue } from '../../base/io/dual-slot-file.ts';
 import { fromHex, toHex } from '../../base/text.ts';
 import type { OnProgress, Store } from '../store-interface.ts';
 import { createBlockReader } from './block-reader.ts';
 import { ChainStore, type ChainStoreDependencies } from './chain-store.ts';
+import type { StoredChain } from './disk-chain.ts';
 import { fileNames } from './file-names.ts';
 import { HashIndex } from './hash-index.ts';
 import { createLookups } from './lookups.ts';
-import type { StoredChain } from './stored-chain.ts';
 
 export const emptyTip: SlotValue = { height: 0, hash: new Uint8Array(32) };
 

@@ -2,6 +2,7 @@
  * A ring buffer with the newest blocks. Reads of these blocks need no disk, and the parts of a new
  * block are joined in memory that is already mapped.
  */
+import { concat } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 
 /** Until it is full for the first time, the ring has this size: an orderer may have many quiet channels. */
@@ -37,15 +38,7 @@ export class RecentBlocks {
 
   /** Joins the parts of a block. The result does not change until the block is durable. */
   add(number: BlockNumber, parts: readonly Uint8Array[]): Uint8Array {
-    let length = 0;
-    for (const part of parts) length += part.length;
-    const bytes = this.#reserve(number, length) ?? new Uint8Array(length);
-    let at = 0;
-    for (const part of parts) {
-      bytes.set(part, at);
-      at += part.length;
-    }
-    return bytes;
+    return concat(parts, (length) => this.#reserve(number, length) ?? new Uint8Array(length));
   }
 
   has(number: BlockNumber): boolean {

@@ -3,17 +3,20 @@
  * config blocks. Everything here is derived from the files of blocks. So most writes are not synced,
  * which would delay the syncs of the journal: the next start adds what a power failure has undone.
  */
+import pLimit from 'p-limit';
 import type { BlockRecord } from '../block-record.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import type { BlockNumber, Digest } from '../types.ts';
 import { type BlockDescription, describeBlock } from './describe-block.ts';
 import { isSegment } from './file-names.ts';
-import { type Change, DamagedDatabaseError, type KeyValueDatabase } from './key-value-database.ts';
+import type { KeyValueDatabase } from './level-database.ts';
 import type { StoredRange } from './pruning-marks.ts';
 import {
   type BlockValue,
   blockKey,
+  type Change,
   configKey,
+  DamagedDatabaseError,
   decodeText,
   encodeText,
   type Head,
@@ -45,8 +48,8 @@ export class RecordDatabase {
   readonly #database: KeyValueDatabase;
   readonly #crypto: Crypto;
   #head: Head = { height: 0, hash: '', timeMs: 0, oldest: 0, copiesBytes: 0, writes: 0 };
-  /** Settles when the last change has ended. Each change builds on the head of the one before. */
-  #changed: Promise<unknown> = Promise.resolve();
+  /** Runs one change at a time, because each builds on the head of the one before. */
+  readonly #change = pLimit(1);
 
   constructor(database: KeyValueDatabase, crypto: Crypto) {
     this.#database = database;
@@ -219,12 +222,6 @@ export class RecordDatabase {
     return this.#change(() => this.#write([], { hash }));
   }
 
-  #change(action: () => Promise<void>): Promise<void> {
-    const changed = this.#changed.then(action);
-    this.#changed = changed.catch(() => {});
-    return changed;
-  }
-
   async #write(changes: Change[], changed: Partial<Head>, isSynced = false): Promise<void> {
     const write = this.#head.writes + 1;
     const head = Object.assign({}, this.#head, changed, { writes: write });
@@ -234,7 +231,7 @@ export class RecordDatabase {
   }
 
   async close(): Promise<void> {
-    await this.#changed;
+    await this.#change(() => {});
     await this.#database.close();
   }
 }

@@ -19,7 +19,6 @@
 import { crc32 } from 'node:zlib';
 import type { BlockRecord, CreatorName } from '../block-record.ts';
 import type { BlockNumber, Digest } from '../types.ts';
-import { type Change, DamagedDatabaseError } from './key-value-database.ts';
 import type { EntryPlace } from './scan-entries.ts';
 
 /** Such keys sort like their numbers. */
@@ -78,6 +77,12 @@ export type Head = {
   /** Number of writes to the database. */
   readonly writes: number;
 };
+
+/** The database has lost or changed data, and must be rebuilt. */
+export class DamagedDatabaseError extends Error {}
+
+/** A change without a value deletes the key. */
+export type Change = { readonly key: string; readonly value?: string };
 
 const crcMember = ',"crc":';
 

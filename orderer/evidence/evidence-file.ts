@@ -3,6 +3,7 @@
  * small: one item is kept for each orderer, kind and config.
  */
 
+import pLimit from 'p-limit';
 import { attempt } from '../../base/attempt.ts';
 import {
   type DiskFile,
@@ -29,7 +30,7 @@ export class EvidenceFile {
   /** Evidence that is being written. */
   readonly #waiting = new Set<Evidence>();
   #end: number;
-  #writing: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = pLimit(1);
 
   private constructor(
     home: Folder,
@@ -72,9 +73,9 @@ export class EvidenceFile {
     );
     if (isKnown) return;
     this.#waiting.add(evidence);
-    this.#writing = this.#writing
-      .then(() => this.#write(evidence))
-      .catch((error) => this.#onFatal(new Error('cannot write evidence', { cause: error })));
+    this.#inTurn(() => this.#write(evidence)).catch((error) =>
+      this.#onFatal(new Error('cannot write evidence', { cause: error })),
+    );
   }
 
   async #write(evidence: Evidence): Promise<void> {
@@ -91,7 +92,7 @@ export class EvidenceFile {
    * opened is lost, because no other orderer need have it. So the old file is kept as `evidence.aside`.
    */
   check(isValid: (evidence: Evidence) => boolean): Promise<string | undefined> {
-    const checked = this.#writing.then(async () => {
+    return this.#inTurn(async () => {
       const found = await readExisting(this.#home).catch(ignoreUnreadable);
       await found?.file.close();
       const valid = this.#list.filter((evidence) => attempt(() => isValid(evidence)));
@@ -104,8 +105,6 @@ export class EvidenceFile {
         ? `an item is damaged, and is given up: the old file is ${evidenceFileName}.aside`
         : 'it is missing or damaged';
     });
-    this.#writing = checked.catch(() => {});
-    return checked;
   }
 
   async #replace(bytes: Uint8Array, keepsOld: boolean): Promise<void> {
@@ -128,7 +127,7 @@ export class EvidenceFile {
   }
 
   async close(): Promise<void> {
-    await this.#writing;
+    await this.#inTurn(() => {});
     await this.#file.close();
   }
 }

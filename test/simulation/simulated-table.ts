@@ -7,6 +7,7 @@ import { toHex } from '../../base/text.ts';
 import type { BlockRecord } from '../../ledger/block-record.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { describeBlock } from '../../ledger/store/describe-block.ts';
+import type { StoredChain } from '../../ledger/store/disk-chain.ts';
 import { type StoredRange, wholeChain } from '../../ledger/store/pruning-marks.ts';
 import {
   type Entry,
@@ -14,7 +15,6 @@ import {
   isValidSummary,
   shortIdsOf,
 } from '../../ledger/store/segment-entry.ts';
-import type { StoredChain } from '../../ledger/store/stored-chain.ts';
 import type { PruningPoint } from '../../ledger/store-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 

@@ -1,5 +1,6 @@
 /** Replaces LevelDB in tests on a simulated disk. A power failure undoes any of the unsynced writes. */
-import type { Change, OpenDatabase } from '../../ledger/store/key-value-database.ts';
+import type { OpenDatabase } from '../../ledger/store/level-database.ts';
+import type { Change } from '../../ledger/store/record-keys.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
 export class MemoryDatabase {
