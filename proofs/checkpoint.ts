@@ -2,6 +2,7 @@
  * A checkpoint of the log (c2sp.org/tlog-checkpoint): its size and root, signed by the log and cosigned by
  * witnesses (c2sp.org/tlog-cosignature).
  */
+
 import { toBase64 } from '../base/text.ts';
 import type { Crypto } from '../ledger/crypto-interface.ts';
 import { concat, equalBytes, toUtf8 } from '../ledger/protobuf.ts';
@@ -9,6 +10,7 @@ import { ed25519Pem } from '../ledger/public-key.ts';
 import { Rejection } from '../ledger/verify/rejection.ts';
 import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
 import { ordererNamePrefix } from './chain-policy.ts';
+import { encodeU64 } from './entry.ts';
 import { hashBytes } from './merkle.ts';
 import { hasQuorum, type Policy, parsePolicy } from './policy.ts';
 import { namePrefix, restoreText } from './saved-text.ts';
@@ -44,9 +46,7 @@ export const cosignedBytes = (text: string, seconds: bigint): Uint8Array =>
 
 /** A cosignature as it stands in a note. */
 export function encodeCosignature(seconds: bigint, signature: Uint8Array): Uint8Array {
-  const time = new Uint8Array(timeBytes);
-  new DataView(time.buffer).setBigUint64(0, seconds);
-  return concat([time, signature]);
+  return concat([encodeU64(seconds), signature]);
 }
 
 /** Verifies no signature. Throws an `InvalidText`. */

@@ -11,6 +11,13 @@ export const entryBytes = 52;
 
 export type Entry = Place & { readonly timeMs: number; readonly envelopeHash: Uint8Array };
 
+/** Big-endian, like all integers in the formats of the log. */
+export function encodeU64(value: number | bigint): Uint8Array {
+  const bytes = new Uint8Array(8);
+  new DataView(bytes.buffer).setBigUint64(0, BigInt(value));
+  return bytes;
+}
+
 export function encodeEntry({ block, index, timeMs, envelopeHash }: Entry): Uint8Array {
   const bytes = new Uint8Array(entryBytes);
   const view = new DataView(bytes.buffer);

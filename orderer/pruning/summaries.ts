@@ -3,6 +3,7 @@
  * when the pruner wants to pass it, or when the ledger lacks blocks for which it has none. It then has one signed
  * (`summary-signing.ts`), or else fetches that of another orderer. No vote waits for this.
  */
+import pLimit from 'p-limit';
 import type { Folder } from '../../base/io/disk.ts';
 import { readSignedValue } from '../../ledger/block-record.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
@@ -62,7 +63,7 @@ export class Summaries implements SigningPort {
   #signing: SummarySigning | undefined;
   /** The last result of `draft`. The requests of several peers and the certificate mostly name one height. */
   #lastDraft: { readonly height: number; readonly draft: Promise<Draft> } | undefined;
-  #lastWrite: Promise<unknown> = Promise.resolve();
+  readonly #writeInTurn = pLimit(1);
   #epochBlock = 0;
   #isConsenter = false;
   #wantedHeight = 0;
@@ -215,7 +216,7 @@ export class Summaries implements SigningPort {
     this.#waits.close();
     this.#signing?.close();
     for (const source of this.#sources.values()) source.close();
-    await this.#lastWrite;
+    await this.#writeInTurn(() => {});
   }
 
   /** True if no summary has this height, and a config from there on lets the consenters sign one. */
@@ -296,8 +297,6 @@ export class Summaries implements SigningPort {
 
   #write<T>(write: () => Promise<T>): Promise<T> {
     if (this.#waits.isClosed) return Promise.reject(new Error('the channel is stopping'));
-    const result = this.#lastWrite.then(write);
-    this.#lastWrite = result.catch(() => {});
-    return result;
+    return this.#writeInTurn(write);
   }
 }

@@ -7,6 +7,7 @@
  *     2  signature    height u64 · length u32 · signature of the statement
  *     3  certificate  as in `summary.ts`
  */
+
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { ChainHead } from '../../ledger/verify/audit.ts';
 import type { Membership } from '../../proofs/log/services.ts';
@@ -14,6 +15,7 @@ import { Waits } from '../../proofs/log/waits.ts';
 import { settledHeight } from '../blocks/horizon.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 import type { Services } from '../services/services.ts';
+
 import {
   certificateBytesMax,
   checkCertificate,
@@ -93,8 +95,7 @@ export class SummarySigning {
   readonly #services: Pick<Services, 'store' | 'timers'>;
   readonly #port: SigningPort;
   readonly #waits: Waits;
-  /** By peer that is being served: its next task. A later one replaces it. */
-  readonly #tasks = new Map<number, Task | undefined>();
+  readonly #onTask: (peer: number, task: Task) => void;
   #round: Round | undefined;
   #roundMs: number = roundMs.first;
 
@@ -107,6 +108,7 @@ export class SummarySigning {
     this.#services = services;
     this.#port = port;
     this.#waits = new Waits(services.timers);
+    this.#onTask = this.#waits.serveEachPeer((peer, task) => this.#serve(peer, task));
   }
 
   /** Asks those that have not signed yet. A new round is for this height. One call at a time. */
@@ -138,11 +140,7 @@ export class SummarySigning {
     const message = decodeSummaryMessage(frame);
     if (message === undefined) return false;
     if (message.kind === 'signature') this.#onSignature(peer, message.height, message.signature);
-    else {
-      const isServed = this.#tasks.has(peer);
-      this.#tasks.set(peer, message);
-      if (!isServed) void this.#serve(peer);
-    }
+    else this.#onTask(peer, message);
     return true;
   }
 
@@ -175,23 +173,16 @@ export class SummarySigning {
     await this.#port.keep(summary);
   }
 
-  async #serve(peer: number): Promise<void> {
+  async #serve(peer: number, task: Task): Promise<void> {
     const { timers } = this.#services;
     const { b } = this.#membership.config.faultModel;
-    for (
-      let task = this.#tasks.get(peer);
-      task && !this.#waits.isClosed;
-      task = this.#tasks.get(peer)
-    ) {
-      this.#tasks.set(peer, undefined);
-      const startMs = timers.nowMs();
-      const work = task.kind === 'request' ? this.#answer(peer, task.height) : this.#adopt(task);
-      await work.catch((error) => this.#port.report(error));
-      await this.#waits.wait(
-        b * Math.max(pause.msMin, pause.perMsOfWork * (timers.nowMs() - startMs)),
-      );
-    }
-    this.#tasks.delete(peer);
+
+    const startMs = timers.nowMs();
+    const work = task.kind === 'request' ? this.#answer(peer, task.height) : this.#adopt(task);
+    await work.catch((error) => this.#port.report(error));
+    await this.#waits.wait(
+      b * Math.max(pause.msMin, pause.perMsOfWork * (timers.nowMs() - startMs)),
+    );
   }
 
   async #answer(peer: number, height: number): Promise<void> {

@@ -14,7 +14,7 @@
  * 5 and 6 need the channel setting `hardened`. 7 and 8 take the place of 1 and 2 between orderers with protocol 12.
  */
 import { concat } from '../../ledger/protobuf.ts';
-import { entryBytes } from '../entry.ts';
+import { encodeU64, entryBytes } from '../entry.ts';
 import { hashBytes } from '../merkle.ts';
 import { decodeState, encodeState, type TreeState } from './tree-state.ts';
 
@@ -55,12 +55,6 @@ const kinds = [
 ] as const;
 const signatureBytesMax = 64;
 
-function encodeNumber(number: number): Uint8Array {
-  const bytes = new Uint8Array(8);
-  new DataView(bytes.buffer).setBigUint64(0, BigInt(number));
-  return bytes;
-}
-
 /** Undefined unless these are the eight bytes of a safe integer. */
 function decodeNumber({ buffer, byteOffset, length }: Uint8Array): number | undefined {
   const number =
@@ -72,10 +66,10 @@ export function encodeMessage(message: Message): Uint8Array {
   const parts: Uint8Array[] = [Uint8Array.of(kinds.indexOf(message.kind))];
   if (message.kind === 'proven-start')
     parts.push(Uint8Array.of(message.path.length), ...message.path, message.entry);
-  parts.push('start' in message ? encodeState(message.start) : encodeNumber(message.height));
-  if ('seconds' in message) parts.push(encodeNumber(message.seconds));
+  parts.push('start' in message ? encodeState(message.start) : encodeU64(message.height));
+  if ('seconds' in message) parts.push(encodeU64(message.seconds));
   if ('signature' in message) parts.push(message.signature);
-  if (message.kind === 'proof-request') parts.push(encodeNumber(message.to));
+  if (message.kind === 'proof-request') parts.push(encodeU64(message.to));
   return concat(parts);
 }
 

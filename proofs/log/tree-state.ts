@@ -10,7 +10,7 @@ import { crc32 } from 'node:zlib';
 import { readInt32, writeInt32 } from '../../base/big-endian.ts';
 import { concat, equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import { entryBytes } from '../entry.ts';
+import { encodeU64, entryBytes } from '../entry.ts';
 import { hashBytes } from '../merkle.ts';
 import { hashCountOf, tileWidth } from '../tiles.ts';
 
@@ -60,11 +60,9 @@ export const stateBytesMax = edgeAt + tileWidth * (entryBytes + 6 * hashBytes) +
 
 export function encodeState(state: TreeState): Uint8Array {
   const { logHash, tip = noTip, firstBlock, firstIndex, height, size, edge } = state;
-  const numbers = new DataView(new ArrayBuffer(edgeAt - numbersAt));
-  for (const [row, number] of [firstBlock, firstIndex, height, size].entries())
-    numbers.setBigUint64(8 * row, BigInt(number));
+  const numbers = [firstBlock, firstIndex, height, size].map(encodeU64);
   const checksum = new Uint8Array(checksumBytes);
-  const bytes = concat([magic, logHash, tip, new Uint8Array(numbers.buffer), ...edge, checksum]);
+  const bytes = concat([magic, logHash, tip, ...numbers, ...edge, checksum]);
   writeInt32(bytes, bytes.length - checksumBytes, crc32(bytes.subarray(0, -checksumBytes)));
   return bytes;
 }

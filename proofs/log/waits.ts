@@ -30,6 +30,27 @@ export class Waits {
     });
   }
 
+  /**
+   * Returns the function that takes the requests of peers. Until the epoch ends, `serve` gets those of each peer one at a
+   * time. Only the newest request of a peer waits for that, so a liar cannot fill a queue.
+   */
+  serveEachPeer<Request>(serve: (peer: number, request: Request) => Promise<void>) {
+    /** By peer that is being served: its next request. */
+    const waiting = new Map<number, Request | undefined>();
+    const serveAll = async (peer: number): Promise<void> => {
+      for (let next = waiting.get(peer); next && !this.#isClosed; next = waiting.get(peer)) {
+        waiting.set(peer, undefined);
+        await serve(peer, next);
+      }
+      waiting.delete(peer);
+    };
+    return (peer: number, request: Request): void => {
+      const isServed = waiting.has(peer);
+      waiting.set(peer, request);
+      if (!isServed) void serveAll(peer);
+    };
+  }
+
   close(): void {
     this.#isClosed = true;
     for (const end of this.#pending) end();

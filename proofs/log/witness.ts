@@ -44,11 +44,11 @@ export type EpochParts = {
 
 export class Witness {
   readonly #parts: EpochParts;
-  /** By peer that is being served: its next request. A later one replaces it. */
-  readonly #requests = new Map<number, Request | undefined>();
+  readonly onRequest: (peer: number, request: Request) => void;
 
   constructor(parts: EpochParts) {
     this.#parts = parts;
+    this.onRequest = parts.waits.serveEachPeer((peer, request) => this.#serve(peer, request));
   }
 
   /** For a height that the ledger has reached. */
@@ -76,25 +76,11 @@ export class Witness {
     return signature === undefined ? cannotSign : { ...unsigned, signature };
   }
 
-  onRequest(peer: number, request: Request): void {
-    const isServed = this.#requests.has(peer);
-    this.#requests.set(peer, request);
-    if (!isServed) void this.#serve(peer);
-  }
-
-  async #serve(peer: number): Promise<void> {
+  async #serve(peer: number, request: Request): Promise<void> {
     const { membership, waits } = this.#parts;
-    for (
-      let next = this.#requests.get(peer);
-      next && !waits.isClosed;
-      next = this.#requests.get(peer)
-    ) {
-      this.#requests.set(peer, undefined);
-      const answer = await this.#answer(next);
-      if (answer !== undefined && !waits.isClosed) membership.send(peer, encodeMessage(answer));
-      await waits.wait(pauseMs * Math.max(1, membership.config.faultModel.b));
-    }
-    this.#requests.delete(peer);
+    const answer = await this.#answer(request);
+    if (answer !== undefined && !waits.isClosed) membership.send(peer, encodeMessage(answer));
+    await waits.wait(pauseMs * Math.max(1, membership.config.faultModel.b));
   }
 
   async #answer(request: Request): Promise<Message | undefined> {
