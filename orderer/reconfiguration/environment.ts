@@ -5,9 +5,11 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import type { Store } from '../../ledger/store-interface.ts';
-import type { LogServices } from '../../proofs/log/services.ts';
+import type { LogServices, Membership } from '../../proofs/log/services.ts';
+import type { Channel } from '../channel/channel.ts';
 import type { ChannelDependencies, NodeOptions } from '../channel/dependencies.ts';
 import type { ReplicaId } from '../consensus/types.ts';
+import { timedCosignatureProtocolMin } from '../encoding/protocol-versions.ts';
 import { type Epoch, envelopeRuleOf } from '../epoch/epoch.ts';
 import type { SelectProtocol } from '../epoch/select-protocol.ts';
 import type { OrdererSigner } from '../signing/orderer-signer.ts';
@@ -108,5 +110,26 @@ export function createEpochParts(
       envelopeRule.writers === 'anyone' && envelopeRule.fabricConfig === undefined
         ? undefined
         : environment.signatureVerifiers(envelopeRule),
+  };
+}
+
+/**
+ * Connects the transparency log (`proofs/`) or the summaries (`pruning/`) to the channel of an epoch. Undefined if this
+ * orderer is not a consenter.
+ */
+export function membershipOf(channel: Channel, frameKind: number): Membership | undefined {
+  const { config, consensus, signer, transport, deliver } = channel;
+  if (consensus.self < 0) return undefined;
+  return {
+    config,
+    self: consensus.self,
+    signer: { sign: (message) => signer.sign(message, 'log') },
+    send(peer, frame) {
+      if (!transport.isConnected(peer)) return;
+      transport.send(peer, frameKind, frame);
+      transport.flush();
+    },
+    onHeight: (callback) => deliver.subscribe(callback),
+    isEarlierVersion: (peer) => transport.peerInfo(peer).protocol < timedCosignatureProtocolMin,
   };
 }

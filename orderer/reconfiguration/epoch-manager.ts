@@ -21,10 +21,9 @@ import { SignatureFile } from '../recovery/signature-file.ts';
 import { guardReceiver } from '../transport/guarded-receiver.ts';
 import { AmnesiaRecovery } from './amnesia-recovery.ts';
 import { Backlog } from './backlog.ts';
-import { createEpochParts, type Environment } from './environment.ts';
+import { createEpochParts, type Environment, membershipOf } from './environment.ts';
 import { EpochCounter } from './epoch-counter.ts';
 import { FetchGuard } from './fetch-guard.ts';
-import { membershipOf } from './log-membership.ts';
 import { ObserverMode } from './observer-mode.ts';
 import { OperatorRestart } from './operator-restart.ts';
 import { OwnCounter } from './own-counter.ts';
@@ -65,21 +64,18 @@ export class EpochManager {
     this.#genesisEpoch = this.#epochOf(genesisBlock);
     const { config } = this.#genesisEpoch;
     this.configs = new ConfigHistory(config);
+    const shared = { ...environment, configs: this.configs, channel: () => this.channel };
     this.transparencyLog = new TransparencyLog({
-      ...environment,
-      configs: this.configs,
+      ...shared,
       getSignedStart: () => this.summaries.current?.treeStart,
     });
     this.summaries = new Summaries({
-      ...environment,
-      configs: this.configs,
+      ...shared,
       transparencyLog: this.transparencyLog,
       assembledHeight: () => this.channel.state.chain.height,
     });
     this.#rollbackGuard = new RollbackGuard({
-      ...environment,
-      configs: this.configs,
-      channel: () => this.channel,
+      ...shared,
       onDone: (isOldCopy) => {
         if (this.#isClosed) return;
         if (isOldCopy) this.#amnesiaCause ??= lostVotes;
@@ -88,9 +84,7 @@ export class EpochManager {
     });
     this.#signatureFile = new SignatureFile(environment);
     this.fetchGuard = new FetchGuard({
-      ...environment,
-      configs: this.configs,
-      channel: () => this.channel,
+      ...shared,
       promisedHash: (number) => this.restart.promisedHash(number),
       onRevoked: () => this.#observerMode.close(),
     });
@@ -106,22 +100,20 @@ export class EpochManager {
         );
       },
     };
-    const verificationContext = { configs: this.configs, genesis: this.#genesisEpoch.id };
+
     this.#observerMode = new ObserverMode({
-      ...environment,
-      ...verificationContext,
+      ...shared,
+      genesis: this.#genesisEpoch.id,
       summaries: this.summaries,
       port,
       onFetchedBlock,
       confirm: this.fetchGuard.confirm,
     });
-    this.backlog = new Backlog({ ...environment, channel: () => this.channel });
+    this.backlog = new Backlog(shared);
     this.restart = new OperatorRestart({
-      ...environment,
-      configs: this.configs,
+      ...shared,
       counter: this.counter,
       fetchGuard: this.fetchGuard,
-      channel: () => this.channel,
       abstain: () => {
         // It could take this orderer's signature in the restart block for a forgotten one.
         this.#rollbackGuard.endCheck();

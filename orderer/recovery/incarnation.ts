@@ -32,17 +32,30 @@ export async function createIncarnation(home: Folder): Promise<void> {
   await (await DualSlotFile.create(home, bootFileName, { height: 0, hash: noHash })).close();
 }
 
+/** The file as the last start has left it, with the time of creation that it records and the one that it has. */
+async function readLastStart(home: Folder) {
+  const file = await DualSlotFile.open(home, bootFileName);
+  if (file === undefined) return undefined;
+  const { height, hash } = file.value;
+  const recorded = new DataView(hash.buffer, hash.byteOffset).getBigUint64(0, true);
+  const actual = await file.birthTime();
+  await file.close();
+  return {
+    height,
+    recorded,
+    isTorn: file.isTorn,
+    isOtherFile: actual !== 0n && recorded !== actual,
+  };
+}
+
 /**
  * True if the folder was copied, or restored from a copy, since the last start. False if the file
  * system does not record when a file was created. Remains true until `nextIncarnation`.
  */
 export async function isCopiedFolder(home: Folder): Promise<boolean> {
-  const last = await DualSlotFile.open(home, bootFileName);
-  if (last === undefined) return false;
-  const [recorded, actual] = [decodeTime(last.value.hash), await last.birthTime()];
-  await last.close();
+  const last = await readLastStart(home);
   // If a slot was unreadable, the file was replaced when it was opened.
-  return !last.isTorn && recorded !== 0n && actual !== 0n && recorded !== actual;
+  return last !== undefined && !last.isTorn && last.recorded !== 0n && last.isOtherFile;
 }
 
 /** True if the orderer was last started after this start of the machine. */
@@ -58,11 +71,8 @@ export async function isSameMachineStart(home: Folder, machineStart: Uint8Array)
  * them, and they may not be on the disk yet.
  */
 export async function hasForeignFiles(home: Folder): Promise<boolean> {
-  const last = await DualSlotFile.open(home, bootFileName);
-  if (last === undefined) return true;
-  const [recorded, actual] = [decodeTime(last.value.hash), await last.birthTime()];
-  await last.close();
-  return last.value.height === 0 || (actual !== 0n && recorded !== actual);
+  const last = await readLastStart(home);
+  return last === undefined || last.height === 0 || last.isOtherFile;
 }
 
 /**
@@ -113,8 +123,4 @@ export async function readIncarnation(home: Folder): Promise<number | undefined>
   const file = await DualSlotFile.open(home, bootFileName);
   await file?.close();
   return file?.value.height;
-}
-
-function decodeTime(hash: Uint8Array): bigint {
-  return new DataView(hash.buffer, hash.byteOffset).getBigUint64(0, true);
 }
