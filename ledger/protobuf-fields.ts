@@ -32,13 +32,13 @@ export const proto = {
 
   // Configs and policies (package common)
   ConfigEnvelope: { config: 1, lastUpdate: 2 },
-  SignaturePolicyEnvelope: { version: 1, rule: 2, identities: 3 },
+
   SignaturePolicy: { signedBy: 1, nOutOf: 2 },
   NOutOf: { n: 1, rules: 2 },
 
   // Organisations and identities (package msp)
   SerializedIdentity: { mspid: 1, idBytes: 2 },
-  MSPPrincipal: { principalClassification: 1, principal: 2 },
+
   MSPRole: { mspIdentifier: 1, role: 2 },
   OrganizationUnit: { organizationalUnitIdentifier: 2, certifiersIdentifier: 3 },
   MSPIdentityAnonymity: { anonymityType: 1 },

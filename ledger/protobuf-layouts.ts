@@ -44,6 +44,7 @@ export const layouts = {
   ConfigValue: { version: uint(1), value: bytes(2), modPolicy: text(3) },
   ConfigPolicy: { version: uint(1), policy: message(2, 'Policy'), modPolicy: text(3) },
   Policy: { type: uint32(1), value: bytes(2) },
+  SignaturePolicyEnvelope: { version: int32(1), rule: message(2), identities: repeated(3) },
   ImplicitMetaPolicy: { subPolicy: text(1), rule: int32(2) },
   ConfigUpdateEnvelope: { configUpdate: bytes(1), signatures: repeated(2) },
   ConfigUpdate: {
@@ -120,6 +121,7 @@ export const layouts = {
   APIResource: { policyRef: text(1) },
 
   // Organisations (package msp)
+  MSPPrincipal: { principalClassification: int32(1), principal: bytes(2) },
   MSPConfig: { type: int32(1), config: bytes(2) },
   FabricMSPConfig: {
     name: text(1),

@@ -3,7 +3,7 @@
 import type { Crypto } from '../crypto-interface.ts';
 import type { FaultModel } from '../fault-model.ts';
 import { canonicalPem, publicKeyId } from '../public-key.ts';
-import { type ApprovedStatement, countApprovals, identityPem } from './approval.ts';
+import { type ApprovedStatement, hasApproved, identityPem } from './approval.ts';
 import { type Consortium, hasRepeats } from './consortium.ts';
 
 /** A second key that acts for the administrator at this position, from 1. Both count as one. */
@@ -53,9 +53,7 @@ export function approvingAdministrators(
   approved: ApprovedStatement,
 ): Voter[] {
   return byAdministrator(
-    administratorKeys(config).filter(
-      ({ identity }) => countApprovals(crypto, approved, [identity]) > 0,
-    ),
+    administratorKeys(config).filter(({ identity }) => hasApproved(crypto, approved, identity)),
   );
 }
 

@@ -9,7 +9,6 @@ import { bytesField, concat, empty, equalBytes, FieldReader, getBytes } from '..
 import { proto } from '../protobuf-fields.ts';
 import { layouts } from '../protobuf-layouts.ts';
 import { encodeMessage, readMessage } from '../protobuf-messages.ts';
-import { publicKeyId } from '../public-key.ts';
 
 /** An identity that signs approvals, as msp.SerializedIdentity. */
 export type Approver = { readonly identity: Uint8Array; readonly signer: Signer };
@@ -78,27 +77,16 @@ export function parseApprovals(bytes: Uint8Array): ApprovedStatement | undefined
   return equalBytes(encodeApprovals(approved), bytes) ? approved : undefined;
 }
 
-/**
- * Counts the eligible identities whose approval is valid; identities with the same key count once.
- * Invalid signatures, and those of other identities, are ignored.
- */
-export function countApprovals(
+/** True if the first approval in the name of this identity is valid. Otherwise each of many invalid ones would be verified. */
+export function hasApproved(
   crypto: Crypto,
   { statement, approvals }: ApprovedStatement,
-  eligible: readonly Uint8Array[],
-): number {
-  const keys = new Set<string | undefined>();
-  for (const identity of eligible) {
-    // Only the first approval of an identity: otherwise each of many invalid ones would be
-    // verified.
-    const approval = approvals.find((candidate) => equalBytes(candidate.identity, identity));
-    if (approval === undefined) continue;
-    const pem = identityPem(identity);
-    if (crypto.publicKey(pem)?.verify(signedBytes(identity, statement), approval.signature)) {
-      keys.add(publicKeyId(pem));
-    }
-  }
-  return keys.size;
+  identity: Uint8Array,
+): boolean {
+  const approval = approvals.find((candidate) => equalBytes(candidate.identity, identity));
+  if (approval === undefined) return false;
+  const key = crypto.publicKey(identityPem(identity));
+  return key?.verify(signedBytes(identity, statement), approval.signature) === true;
 }
 
 /** The PEM in an msp.SerializedIdentity; empty if it is malformed. */

@@ -5,8 +5,7 @@
  */
 import { encodePolicy, type Policy, policyTypes } from '../fabric/config-tree.ts';
 import { encodeThreshold } from '../fabric/encode-policy.ts';
-import { equalBytes, getBytes, getRepeatedBytes } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
+import { equalBytes } from '../protobuf.ts';
 import { readMessage } from '../protobuf-messages.ts';
 
 /** Requires signatures of at least `threshold` of the identities (msp.SerializedIdentity). */
@@ -43,6 +42,6 @@ const isPolicy = (bytes: Uint8Array, policy: Policy): boolean =>
 
 function policyIdentities(policy: Uint8Array): Uint8Array[] {
   const { value } = readMessage('Policy', policy);
-  const principals = getRepeatedBytes(value, proto.SignaturePolicyEnvelope.identities);
-  return principals.map((principal) => getBytes(principal, proto.MSPPrincipal.principal));
+  const { identities } = readMessage('SignaturePolicyEnvelope', value);
+  return identities.map((each) => readMessage('MSPPrincipal', each).principal);
 }

@@ -9,7 +9,7 @@ import { empty, equalBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { type ConfigGroup, type Policy, policyTypes } from './config-tree.ts';
 import { encodeThreshold } from './encode-policy.ts';
-import { Message } from './message.ts';
+import { Message, parseMessage } from './message.ts';
 import { principalKinds } from './msp/principal.ts';
 import type { FabricConsenter } from './values.ts';
 
@@ -42,11 +42,10 @@ export function listedIdentities({
   value,
 }: Policy): Pick<FabricConsenter, 'mspId' | 'identity'>[] {
   if (type !== policyTypes.signature) return [];
-  return new Message(value).repeated(proto.SignaturePolicyEnvelope.identities).flatMap((bytes) => {
-    const principal = new Message(bytes);
-    if (principal.int32(proto.MSPPrincipal.principalClassification) !== principalKinds.identity)
-      return [];
-    const identity = new Message(principal.bytes(proto.MSPPrincipal.principal));
+  return parseMessage('SignaturePolicyEnvelope', value).identities.flatMap((bytes) => {
+    const { principalClassification, principal } = parseMessage('MSPPrincipal', bytes);
+    if (principalClassification !== principalKinds.identity) return [];
+    const identity = new Message(principal);
     return {
       mspId: identity.text(proto.SerializedIdentity.mspid),
       identity: identity.text(proto.SerializedIdentity.idBytes),

@@ -1,14 +1,6 @@
 /** Encodes policies as Fabric's tools do. */
 
-import {
-  bytesField,
-  concat,
-  messageField,
-  textField,
-  uintField,
-  varint,
-  wireTypes,
-} from '../protobuf.ts';
+import { concat, messageField, textField, uintField, varint, wireTypes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { encodeMessage } from '../protobuf-messages.ts';
 import { type Policy, policyTypes } from './config-tree.ts';
@@ -28,13 +20,9 @@ export function encodeThreshold(
   const count = uintField(proto.NOutOf.n, threshold);
   const rule = messageField(proto.SignaturePolicy.nOutOf, concat([count, ...rules]));
   const identities = principals.map((principal) =>
-    messageField(
-      proto.SignaturePolicyEnvelope.identities,
-      uintField(proto.MSPPrincipal.principalClassification, principalKinds[kind]),
-      bytesField(proto.MSPPrincipal.principal, principal),
-    ),
+    encodeMessage('MSPPrincipal', { principalClassification: principalKinds[kind], principal }),
   );
-  return concat([messageField(proto.SignaturePolicyEnvelope.rule, rule), ...identities]);
+  return encodeMessage('SignaturePolicyEnvelope', { rule, identities });
 }
 
 const metaRules = { ANY: 0, ALL: 1, MAJORITY: 2 } as const;

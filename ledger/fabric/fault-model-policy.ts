@@ -52,26 +52,20 @@ export function parseFaultModelPolicy({ type, value }: Policy): StatedFaultModel
 export const suitsTypeBft = ({ n, quorum }: FaultModel): boolean =>
   quorum === faultModelOf('byzantine', n).quorum;
 
-export type Membership = {
-  /** In `hybrid`, each has the counter that the policy lists. */
-  readonly consenters: readonly FabricConsenter[];
-  readonly faultModel: FaultModel;
-  /**
-   * Why the policy cannot take effect; the model is `byzantine` then. Verbatim's orderers refuse such
-   * a config. Fabric's own accept it, so it must stay readable in the history of a chain.
-   */
-  readonly faultModelError: string | undefined;
-};
-
 type Consensus = { readonly type: string; readonly metadata: Uint8Array };
 
-/** `orderers`: the value of that name. */
+/**
+ * `orderers`: the value of that name. In `hybrid`, each consenter gets the counter that the policy lists.
+ *
+ * `faultModelError` says why the policy cannot take effect; the model is `byzantine` then. Verbatim's orderers refuse
+ * such a config. Fabric's own accept it, so it must stay readable in the history of a chain.
+ */
 export function readMembership(
   crypto: Crypto,
   channelGroup: ConfigGroup,
   consensus: Consensus,
   orderers: readonly FabricConsenter[],
-): Membership {
+) {
   const policy = findFaultModelPolicy(channelGroup);
   const stated = policy ? parseFaultModelPolicy(policy) : unstated;
   const { name, counters } = stated ?? unstated;

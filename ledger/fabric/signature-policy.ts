@@ -10,7 +10,7 @@
 import { attempt } from '../../base/attempt.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
-import { ConfigError, Message } from './message.ts';
+import { ConfigError, Message, parseMessage } from './message.ts';
 import type { Identity, MspManager } from './msp/msp.ts';
 import { principalKinds } from './msp/principal.ts';
 
@@ -27,12 +27,8 @@ export class SignaturePolicy {
 
   /** Throws in Fabric's words if `bytes` are no valid common.SignaturePolicyEnvelope. */
   constructor(msps: MspManager, bytes: Uint8Array) {
-    const message = new Message(bytes);
-    const version = message.int32(proto.SignaturePolicyEnvelope.version);
-    const rule = message.message(proto.SignaturePolicyEnvelope.rule);
-    const principals = message
-      .repeated(proto.SignaturePolicyEnvelope.identities)
-      .map((principal) => new Principal(msps, principal));
+    const { version, rule, identities } = parseMessage('SignaturePolicyEnvelope', bytes);
+    const principals = identities.map((principal) => new Principal(msps, principal));
     if (version !== 0) {
       const expected = 'This evaluator only understands messages of version 0';
       throw new ConfigError(`${expected}, but version was ${version}`);
@@ -120,9 +116,10 @@ class Principal {
   constructor(msps: MspManager, bytes: Uint8Array) {
     this.#msps = msps;
     this.#bytes = bytes;
-    const message = new Message(bytes);
-    const classification = message.int32(proto.MSPPrincipal.principalClassification);
-    const principal = message.bytes(proto.MSPPrincipal.principal);
+    const { principalClassification: classification, principal } = parseMessage(
+      'MSPPrincipal',
+      bytes,
+    );
     if (classification <= principalKinds.identity) this.#mspId = readMspId(principal);
     if (classification === principalKinds.identity) this.#identity = principal;
   }

@@ -31,8 +31,8 @@ import { administratorsError, approvingAdministrators } from '../config/administ
 import {
   type Approver,
   approve,
-  countApprovals,
   encodeStatement,
+  hasApproved,
   identityPem,
   type Purpose,
 } from '../config/approval.ts';
@@ -205,7 +205,7 @@ function checkRestartApproval(
   update: UpdateEnvelope,
 ): ConfigRejection | undefined {
   return requestingConsenter(currentConfig, update) !== undefined &&
-    countApprovals(crypto, update.approved, [update.headers.creator]) > 0
+    hasApproved(crypto, update.approved, update.headers.creator)
     ? undefined
     : rejection('config-unauthorised', 'a restart must be signed by the consenter that restarts');
 }

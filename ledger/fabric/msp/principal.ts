@@ -1,7 +1,8 @@
 /** Principals (msp.MSPPrincipal): what a policy requires of a signer. */
 
-import { getBytes, getRepeatedBytes, getUint } from '../../protobuf.ts';
+import { getRepeatedBytes } from '../../protobuf.ts';
 import { proto } from '../../protobuf-fields.ts';
+import { readMessage } from '../../protobuf-messages.ts';
 import { isWellFormed } from './msp-config.ts';
 
 /** msp.MSPPrincipal.Classification */
@@ -28,8 +29,8 @@ export function satisfiesAll(
   // Principals can be nested to any depth.
   const waiting = [principal];
   for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
-    const kind = getUint(next, proto.MSPPrincipal.principalClassification) | 0;
-    const content = getBytes(next, proto.MSPPrincipal.principal);
+    const { principalClassification, principal: content } = readMessage('MSPPrincipal', next);
+    const kind = principalClassification | 0;
     if (!isWellFormed(next) || (!mayCombine && kind >= principalKinds.anonymity)) return false;
     if (kind === principalKinds.combined) {
       const parts = getRepeatedBytes(content, proto.CombinedPrincipal.principals);
