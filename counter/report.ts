@@ -26,9 +26,7 @@ import {
 const epochLabel = 'verbatim/counter-epoch/1';
 const reportLabel = 'verbatim/counter-report/1';
 
-/** The length of an encoded report without its signature. */
-export const unsignedReportBytes = 4 + 4 + 4 + 8 + digestBytes;
-export const signedReportBytes = unsignedReportBytes + signatureBytes;
+export const signedReportBytes = 4 + 4 + 4 + 8 + digestBytes + signatureBytes;
 
 /** Positive if `a` is the higher vote. A later view outweighs a longer chain. */
 export function compareVotes(a: Omit<CounterVote, 'head'>, b: Omit<CounterVote, 'head'>): number {
@@ -77,14 +75,14 @@ export function readPosition(reader: FieldReader): Position {
   };
 }
 
-export function writeReport(writer: FieldWriter, report: Report, isSigned = true): FieldWriter {
+export function writeReport(writer: FieldWriter, report: Report): FieldWriter {
   writePosition(writer.u32(report.replica), report);
-  return isSigned ? writer.hex(report.signature, signatureBytes) : writer;
+  return writer.hex(report.signature, signatureBytes);
 }
 
-export function readReport(reader: FieldReader, isSigned = true): Report {
+export function readReport(reader: FieldReader): Report {
   const replica = reader.u32();
   const { view, votedView, sequence, head } = readPosition(reader);
-  const signature = isSigned ? reader.hex(signatureBytes) : '';
+  const signature = reader.hex(signatureBytes);
   return { replica, view, votedView, sequence, head, signature };
 }

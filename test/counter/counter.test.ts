@@ -195,12 +195,10 @@ t.test('counter: after a start it continues its state, and after `renew` no epoc
 
 t.test('report: has one encoding, with or without a signature', async (t) => {
   const signed = propose(three().first, a);
-  const unsigned = { ...signed, signature: '' };
-  t.strictSame(decodeReport(encodeReport(signed), true), signed);
-  t.strictSame(decodeReport(encodeReport(unsigned), false), unsigned);
-  t.equal(decodeReport(encodeReport(signed), false), undefined);
-  t.equal(decodeReport(encodeReport(unsigned), true), undefined);
-  t.equal(decodeReport(encodeReport(unsigned).fill(0xff, 12, 20), false), undefined, 'above 2^53');
+  t.strictSame(decodeReport(encodeReport(signed)), signed);
+  t.equal(decodeReport(Uint8Array.of(...encodeReport(signed), 0)), undefined, 'too long');
+  t.equal(decodeReport(encodeReport(signed).subarray(0, -64)), undefined, 'without a signature');
+  t.equal(decodeReport(encodeReport(signed).fill(0xff, 12, 20)), undefined, 'above 2^53');
   for (const change of [
     { view: 2 ** 32 },
     { sequence: -1 },
@@ -231,14 +229,13 @@ t.test(
   },
 );
 
-/** An empty signature takes no bytes. */
 function encodeReport(report: Report): Uint8Array {
-  return writeReport(new FieldWriter(), report, report.signature !== '').finish();
+  return writeReport(new FieldWriter(), report).finish();
 }
 
 /** Undefined unless the bytes are exactly one report. */
-function decodeReport(bytes: Uint8Array, isSigned: boolean): Report | undefined {
+function decodeReport(bytes: Uint8Array): Report | undefined {
   const reader = new FieldReader(bytes);
-  const report = readReport(reader, isSigned);
+  const report = readReport(reader);
   return reader.isComplete ? report : undefined;
 }
