@@ -86,7 +86,7 @@ export const refusalCauses = {
   'not-primary': 'the replica does not lead this view',
   'old-view': 'the counter has left this view, or has entered it already',
   'old-vote': "the vote is not higher than the counter's last vote",
-  'invalid-report': 'a report has no valid signature of a member',
+  'invalid-report': 'a report has no valid signature of a counter that the epoch lists',
   'no-quorum': 'the reports are not those of a quorum that waits for this view',
   full: 'the counter has no room for another channel',
 } as const;

@@ -127,12 +127,12 @@ function rejectSigners(what: string, note: Note, policy: Policy, cosigners: read
     );
   const remedy = '`verbatim get policy --for <file>` prints the policy that fits, if there is one';
   if (!hasCorrectCosigner(policy, cosigners)) {
-    const causes = 'It is for other members, or cut off, or forged';
+    const causes = 'It is for other orderers, or cut off, or forged';
     return new Rejection('unproven', `${what}. ${causes}. ${remedy}`);
   }
   if (hasOtherOrderer(note, [...witnesses.values()]))
-    return new Rejection('other-members', `${what}. The policy is for other members. ${remedy}`);
-  const causes = 'Signatures were cut off, or the policy is for other members, and needs more';
+    return new Rejection('other-members', `${what}. The policy is for other orderers. ${remedy}`);
+  const causes = 'Signatures were cut off, or the policy is for other orderers, and needs more';
   return new Rejection('incomplete', `${what}. ${causes}. ${remedy}`);
 }
 

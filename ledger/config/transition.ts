@@ -62,7 +62,7 @@ export function checkRestartInterval(
   const waitSeconds = Math.ceil((lastRestart.timeMs + restartIntervalMs - blockTimeMs) / 1000);
   return rejection(
     'restart-too-soon',
-    `the last restart was less than ${restartIntervalMs / 1000} s ago, so the next may follow in ${waitSeconds} s`,
+    `this consenter has begun a new epoch less than ${restartIntervalMs / 1000} s ago, and may begin the next in ${waitSeconds} s`,
   );
 }
 

@@ -168,6 +168,6 @@ const settingMeanings: Readonly<Record<keyof ChannelSettings, string>> = {
     'That is the number of transactions that each orderer keeps in memory. Once pruning is allowed, it can never be raised.',
   depth: 'That is the number of blocks on which the orderers may vote at a time.',
   uncertifiedBytesMax: 'The order pauses while more bytes than that wait for their signatures.',
-  checkpointInterval: 'That is the number of decisions between two checkpoints.',
-  window: 'That is the number of decisions that may follow the newest checkpoint.',
+  checkpointInterval: 'That is the number of decisions between two protocol checkpoints.',
+  window: 'That is the number of decisions that may follow the newest protocol checkpoint.',
 };

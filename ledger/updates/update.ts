@@ -207,7 +207,10 @@ function checkRestartApproval(
   return requestingConsenter(currentConfig, update) !== undefined &&
     hasApproved(crypto, update.approved, update.headers.creator)
     ? undefined
-    : rejection('config-unauthorised', 'a restart must be signed by the consenter that restarts');
+    : rejection(
+        'config-unauthorised',
+        'a request for a new epoch must be signed by the consenter that makes it',
+      );
 }
 
 /**
@@ -226,7 +229,7 @@ function checkRestart(
   if (!isOwn || nonce.length !== restartNonceBytes) {
     return rejection(
       'config-invalid',
-      `a restart may only give its consenter a new nonce of ${restartNonceBytes} bytes`,
+      `a request for a new epoch may only give its consenter a new nonce of ${restartNonceBytes} bytes`,
     );
   }
   // Every anchor and proposal has all config blocks, so padded ones would soon make those too large.
@@ -234,7 +237,7 @@ function checkRestart(
   if (isPadded && currentConfig.settings.hardened)
     return rejection(
       'config-invalid',
-      `the envelope of a restart has one approval, and a nonce of at most ${nonceBytes} bytes`,
+      `a request for a new epoch must have one approval, and a nonce of at most ${nonceBytes} bytes`,
     );
   return checkRestartInterval(lastRestart, blockTimeMs);
 }

@@ -71,17 +71,17 @@ export function readAnchor(crypto: Crypto, file: Uint8Array): Anchor {
 function decode(file: Uint8Array): Uint8Array[] {
   const contents = unarmor(file, 'ANCHOR', anchorBytesMax);
   if (typeof contents === 'string')
-    throw new Error(`not a valid genesis block or anchor: ${contents}`);
+    throw new Error(`not a valid genesis block or trust anchor: ${contents}`);
   const content = contents[0]!;
   if (contents.some((other) => !equalBytes(other, content)))
-    throw new Error('the file has several different anchors');
+    throw new Error('the file has several different trust anchors');
   const reader = new FieldReader(content);
   const found = reader.uint(fields.version);
   if (found > version)
-    throw new Rejection('unproven', `the anchor has format ${found}, of a later version`);
+    throw new Rejection('unproven', `the trust anchor has format ${found}, of a later version`);
   const blocks = reader.items(fields.blocks, configsMax);
   if (found === version && reader.isFinished && blocks.length > 0) return blocks;
-  throw new Error('the anchor is malformed');
+  throw new Error('the trust anchor is malformed');
 }
 
 function linkConfigs(crypto: Crypto, [first, ...later]: readonly Uint8Array[]): Anchor {
@@ -92,7 +92,8 @@ function linkConfigs(crypto: Crypto, [first, ...later]: readonly Uint8Array[]): 
   ];
   for (const bytes of later) {
     const next = verifyConfig(crypto, read.at(-1)!, bytes);
-    if (typeof next === 'string') throw new Rejection('forged', `the anchor is invalid: ${next}`);
+    if (typeof next === 'string')
+      throw new Rejection('forged', `the trust anchor is invalid: ${next}`);
     read.push(next);
   }
   const configs: VerifiedConfig[] = [];
@@ -191,7 +192,7 @@ export function configFor({ configs }: Anchor, known: AuditedConfig, block: numb
 }
 
 const describeOtherBranch = (block: number): string =>
-  `block ${block} is not in the chain of the anchor: it is forged, or a restart has abandoned it`;
+  `block ${block} is not in the chain of the anchor: it is forged, or a chain restart has abandoned it`;
 
 /**
  * Call this after the audit of each block. Returns the head without the restarts that the anchor includes, or an
@@ -221,5 +222,5 @@ export function isShutOut(configs: readonly VerifiedConfig[], block: number): bo
 export function checkUnlinked({ configs, config }: Anchor, block: number): string | undefined {
   if (!isShutOut(configs, block)) return undefined;
   const next = configs[findConfigRow(configs, block) + 1]!;
-  return `block ${block} is older than the anchor of block ${config.block}, and its signatures may be those of former keys or of an abandoned chain. It takes a new proof, or all blocks up to ${next.block}`;
+  return `block ${block} is older than the trust anchor of block ${config.block}, and its signatures may be those of former keys or of an abandoned chain. Get a new proof, or verify all blocks up to ${next.block}`;
 }

@@ -121,7 +121,7 @@ function rejectCertificate(
   const what = `${why}. It names another config than that of block ${config.block}`;
   return isGenuine
     ? new Rejection('other-members', `${what}. ${remedy}`)
-    : new Rejection('unproven', `${what}, and is for other members, or forged. ${remedy}`);
+    : new Rejection('unproven', `${what}, and is signed by other orderers, or forged. ${remedy}`);
 }
 
 /** The block is valid under `config`, and ends the chain of `head`. */
@@ -141,7 +141,7 @@ function requireAnchored(
     throw new Rejection('unproven', anchored);
   throw new Rejection(
     'abandoned',
-    `block ${signed.header.number} is no longer in the chain: history was replaced by the restart at block ${restart.block}`,
+    `block ${signed.header.number} is no longer in the chain: history was replaced by the chain restart at block ${restart.block}`,
   );
 }
 

@@ -245,7 +245,7 @@ export function verifyEvidence(
     if (config.block < root.block && hasFormerKey({ consenters: [signer] }, root))
       throw new Rejection(
         'unproven',
-        `a former key of ${member ?? `consenter ${signer.id}`} has signed both statements, and may have been in other hands by then. An earlier anchor accepts them`,
+        `a former key of ${member ?? `consenter ${signer.id}`} has signed both statements, and may have been in other hands by then. An earlier trust anchor accepts them`,
       );
     return {
       ok: true,

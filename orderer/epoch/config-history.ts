@@ -66,7 +66,7 @@ export class ConfigHistory {
     const { block } = anchored.at(-1)!;
     if (equalBytes(this.at(block + 1).hash, expected.hash)) return;
     throw new Error(
-      `the ledger is not of the chain that has the anchor of block ${block}. If a restart has abandoned that block, put a new anchor into genesis.block. Otherwise restore this orderer`,
+      `the ledger is not of the chain that has the trust anchor of block ${block}. If a chain restart has abandoned that block, put a new trust anchor into genesis.block. Otherwise restore this orderer`,
     );
   }
 

@@ -57,7 +57,9 @@ export function findRestartObstacle(
     // Under Fabric's rules such an update needs the signature of no administrator.
     const isEmpty =
       next.kind === 'fabric' && hasSameContent(current.fabricConfig, next.fabricConfig);
-    return isEmpty ? 'the update changes nothing, and restarts no consenter' : undefined;
+    return isEmpty
+      ? "the update changes nothing, and is no consenter's request for a new epoch"
+      : undefined;
   }
 
   const times = new Set<number>();
@@ -74,7 +76,7 @@ export function findRestartObstacle(
     [...times].filter((at) => at > timeMs - periodMs).length;
   const findWait = (count: number, period: string, intervalMs: number) =>
     timeMs < lastMs + intervalMs
-      ? `consenter ${restarted.id} was restarted ${count} times within a ${period}, and may restart again in ${Math.ceil((lastMs + intervalMs - timeMs) / 1000)} s`
+      ? `consenter ${restarted.id} has begun a new epoch ${count} times within a ${period}, and may do so again in ${Math.ceil((lastMs + intervalMs - timeMs) / 1000)} s`
       : undefined;
 
   const [inYear, inDay] = [countWithin(yearMs), countWithin(dayMs)];

@@ -147,7 +147,7 @@ export class FetchGuard {
       return blocks.length;
     }
     if (this.#refusedHeight <= store.height) {
-      const why = `too few orderers confirm block ${last.number}, so a restart may have abandoned it`;
+      const why = `too few orderers confirm block ${last.number}, so a chain restart may have abandoned it`;
       log({ level: 'info', message: 'chain follower: blocks not appended yet', why });
     }
     this.#refusedHeight = Math.max(this.#refusedHeight, last.number + 1);
@@ -177,7 +177,7 @@ export class FetchGuard {
     );
     if (last >= 0 || this.#isClosed) return last + 1;
     if (this.#trustedSearch === undefined) {
-      const why = `hash links must first lead to the anchor of block ${trusted.number}`;
+      const why = `hash links must first lead to the trust anchor of block ${trusted.number}`;
       this.#dependencies.log({
         level: 'info',
         message: 'chain follower: blocks not appended yet',

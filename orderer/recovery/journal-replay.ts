@@ -102,7 +102,7 @@ export class JournalReplay {
     });
     const stableState = stable && this.#states.get(stable.sequence);
     if (stable !== undefined && stableState === undefined)
-      throw new Error(`the journal lacks the state of checkpoint ${stable.sequence}`);
+      throw new Error(`the journal lacks the state of protocol checkpoint ${stable.sequence}`);
     return { stableState, states: this.#states, core, batches: this.#batches };
   }
 }

@@ -96,7 +96,7 @@ t.test(
     chain.reconfigure(7, { proofs: true });
     const client = clientOf(chain, (await serveLog(t, chain.fork())).urls);
     t.match(verifyProof(crypto, await client.proof(id), await client.policy()), { ok: true, id });
-    t.match(verifyProof(crypto, oldProof, await client.policy()), { why: /other members/ });
+    t.match(verifyProof(crypto, oldProof, await client.policy()), { why: /other orderers/ });
     t.ok(verifyProof(crypto, oldProof, await client.policy(3)).ok);
     t.match(await client.verifySince(oldCheckpoint), { ok: true, earlierSize: 2, size: 3 });
 
@@ -226,5 +226,5 @@ t.test('client: a proof needs only one of two orderers, and the present policy',
   urlOf = (path) => `${path.endsWith('/proof') ? old.urls[0] : urls[0]}${path}`;
   const now = performance.now.bind(performance);
   t.intercept(performance, 'now', { value: () => now() + 20_000 });
-  await t.rejects(client.proof(id), { message: /other members/ });
+  await t.rejects(client.proof(id), { message: /other orderers/ });
 });

@@ -193,7 +193,7 @@ t.test('counter: after a start it continues its state, and after `renew` no epoc
   refuses(t, started, { kind: 'open', epoch }, 'other-instance');
 });
 
-t.test('report: has one encoding, with or without a signature', async (t) => {
+t.test('report: has one encoding', async (t) => {
   const signed = propose(three().first, a);
   t.strictSame(decodeReport(encodeReport(signed)), signed);
   t.equal(decodeReport(Uint8Array.of(...encodeReport(signed), 0)), undefined, 'too long');

@@ -80,7 +80,7 @@ t.test('saved text: one verdict never stands for several files, or for another k
 t.test('reasons: a file is called genuine only if a correct orderer has cosigned it', async (t) => {
   t.match(verifyProof(crypto, proof, rekeyed(1)), {
     reason: 'other-members',
-    why: /for other members.*verbatim get policy --for/,
+    why: /for other orderers.*verbatim get policy --for/,
   });
   t.equal(judge(proof, policy.replace('orderers 3', 'orderers 4')), 'incomplete');
   t.equal(judge(proof, rekeyed(1, 2)), 'unproven', 'one cosigner may be the liar');

@@ -21,7 +21,7 @@ const reportIntervalMs = 10_000;
 const lackBlocks =
   'The orderers are not voting, and did not reach the same newest block. Check that they reach each other, or restore them from a new backup of the one with the most blocks.';
 const hasVotes =
-  'No quorum is voting, but enough orderers still have their votes, so a restart would not help. Their status shows why they do not vote.';
+  'No quorum is voting, but enough orderers still have their votes, so a chain restart would not help. Their status shows why they do not vote.';
 
 export type CommonChain = Omit<StoppedChannel, 'peers' | 'laggards'> &
   ChannelSurvey & { readonly peers: readonly Member[]; readonly laggards: readonly Member[] };

@@ -139,7 +139,7 @@ async function showPlan(
   const { choice } = channel.restart.surveyor;
   for (const { id } of laggards.filter(({ end }) => end && choice.isOutside(end, channel.chain)))
     print(
-      `Channel "${config.channel}": consenter ${id} has abandoned blocks. Stop it after the restart, and restore it from a new backup.`,
+      `Channel "${config.channel}": consenter ${id} has abandoned blocks. Stop it after the chain restart, and restore it from a new backup.`,
     );
   const peerHeight = hasChanged ? 0 : (peers?.height ?? 0);
   print(describePlan(config.channel, plan, isDryRun).join('\n'));
