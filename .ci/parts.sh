@@ -6,7 +6,7 @@
 # The parts before and after the lanes have the machine to themselves. Emulated orderers that lack CPU time drop each
 # other for silence, and the budget counts more system calls under load.
 first_parts=(check test)
-main_lane=(promises files)
+main_lane=(promises files engines)
 side_lane=(package node20 history native liars search simulations enumeration coverage mutants)
 last_parts=(extremes verbs budget)
 
@@ -41,8 +41,10 @@ part_promises() {
 }
 part_files() {
   local others=("${promise_tests[@]}" "${covered_tests[@]}" cluster/{budget,extremes})
-  tests 'the other long files' npm test -- --except-main --long built/ "${others[@]/#/--except=}"
+  tests 'the other long files' npm test -- --except-main --long "${others[@]/#/--except=}"
 }
+# It runs several networks at once, and keeps both cores busy by itself.
+part_engines() { tests 'the manual on Docker and Kubernetes' npm test -- built/; }
 # Its orderers have up to 24 channels each, and it exceeds the time limit of a file if it gets only half a core.
 part_extremes() { tests 'the extremes of all settings' npm test -- cluster/extremes; }
 part_budget() { tests 'the budget of a decision' npm test -- cluster/budget; }

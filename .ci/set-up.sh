@@ -36,7 +36,7 @@ set_up() {
   packages+=(libibverbs-dev librdmacm-dev)
   # Node needs it from version 25 on.
   packages+=(libatomic1)
-  if runs test node20 promises files package mutants; then
+  if runs test node20 promises files engines package mutants; then
     # Network namespaces, and disks that lose power.
     packages+=(iproute2 xfsprogs)
     # TLS, keys in hardware, and the files for deployment.
@@ -64,7 +64,8 @@ set_up() {
     packages+=(g++-aarch64-linux-gnu)
   fi
   if runs verbs; then packages+=(iproute2 qemu-system-x86 busybox-static cpio kmod ibverbs-providers); fi
-  if runs files; then packages+=(buildah debootstrap); fi
+  # Docker's engine, the network of a kubelet's pods, and the tools that make base images from packages.
+  if runs engines; then packages+=(docker.io iptables tini containernetworking-plugins mmdebstrap dpkg-dev); fi
   # A fuzzer compares our Ed25519 with these libraries.
   if runs native; then packages+=(libsodium-dev libssl-dev); fi
   # libFuzzer: some distributions have it in a package of its own, others in clang's.
@@ -73,13 +74,13 @@ set_up() {
   elif runs native; then
     packages+=(clang libclang-rt-dev)
   fi
-  # Debian 12 lacks Helm, a current Compose, the servers of Kubernetes and actionlint. Without them, their tests are skipped.
+  # Debian 12 lacks Helm, a current Compose, Kubernetes, CoreDNS and actionlint. Without them, their tests are skipped.
   local tools=()
   if runs promises && ! has actionlint; then tools+=(actionlint); fi
-  if runs promises files package && ! has helm; then tools+=(kubernetes-helm); fi
-  if runs files && ! has docker-compose; then tools+=(docker-compose); fi
-  if runs files && ! has kube-apiserver kube-controller-manager kubectl etcd; then
-    tools+=(kubernetes-server kubernetes-client etcd)
+  if runs promises files engines package && ! has helm; then tools+=(kubernetes-helm); fi
+  if runs files engines && ! has docker-compose; then tools+=(docker-compose); fi
+  if runs engines && ! has kube-apiserver kubelet kubectl etcd coredns; then
+    tools+=(kubernetes-server kubernetes-node kubernetes-client etcd coredns docker-cli)
   fi
   if [ ${#tools[@]} != 0 ] && has micromamba; then
     micromamba create -y -q -p "$runtime/tools" -c conda-forge "${tools[@]}" &

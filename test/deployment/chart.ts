@@ -1,9 +1,14 @@
 /** Renders the Helm chart. */
 import { parseAllDocuments } from 'yaml';
-import { outputOf } from '../support/programs.ts';
+import { outputOf, readProjectFile } from '../support/programs.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: objects of Kubernetes, as the chart renders them
 export type Manifest = any;
+
+/** The command of the default image, which the chart and the units repeat. */
+export const imageCommand: readonly string[] = JSON.parse(
+  readProjectFile('Dockerfile').split('\nCMD ').at(-1)!.replace('\\\n', ''),
+);
 
 export const chart = 'deploy/helm/verbatim';
 export const flags = (values: readonly string[]): string[] =>

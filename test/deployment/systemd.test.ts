@@ -6,15 +6,15 @@ import { version } from '../../base/version.ts';
 import { nodeOptions } from '../../cli/machine/launch.ts';
 import { readProjectFile, run, skipReason } from '../support/programs.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { image } from './containers.ts';
+import { imageCommand } from './chart.ts';
 
 const unit = readProjectFile('deploy/systemd/verbatim-orderer@.service');
 const fabricUnit = readProjectFile('deploy/systemd/verbatim-fabric-orderer@.service');
 
 t.test('unit and image: they start Node with the options of launch.ts', async (t) => {
-  const shell = image.command.slice(0, 4);
+  const shell = imageCommand.slice(0, 4);
   const options = nodeOptions.filter((option) => option !== '--disable-sigusr1');
-  t.strictSame(image.command, [...shell, ...options, '/opt/verbatim/out/orderer/main.js']);
+  t.strictSame(imageCommand, [...shell, ...options, '/opt/verbatim/out/orderer/main.js']);
   const start = `-c '${shell[2]!.replaceAll('$', '$$$$')}' \\\n  node ${options.join(' ')} /opt/verbatim/`;
   for (const text of [unit, fabricUnit]) t.match(text, start);
   t.match(readProjectFile('deploy/container/verbatim.sh'), shell[2]);
@@ -44,7 +44,7 @@ t.test('unit and image: Node gets --disable-sigusr1 if it knows that option', as
   };
   for (const [check, stdout] of Object.entries(versions)) {
     writeFileSync(join(folder, 'node'), `#!/bin/sh\n${check}\necho "$@"\n`, { mode: 0o755 });
-    const command = ['env', `PATH=${folder}`, '/bin/sh', ...image.command.slice(1, 4), 'main.js'];
+    const command = ['env', `PATH=${folder}`, '/bin/sh', ...imageCommand.slice(1, 4), 'main.js'];
     t.strictSame(await run(command), { code: 0, stdout, stderr: '' });
   }
 });

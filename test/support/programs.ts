@@ -17,7 +17,7 @@ export const toolEnvironment = { ...process.env, PATH: `${process.env['PATH']}:/
 
 export const readProjectFile = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-/** Why a test cannot run; false if it can. `containers` stands for what `containers.ts` needs. */
+/** Why a test cannot run; false if it can. `containers` stands for bubblewrap, as root. */
 export function skipReason(...needs: readonly string[]): string | false {
   const hasContainers = needs.includes('containers');
   const programs = needs.flatMap((name) => (name === 'containers' ? ['bwrap', 'setpriv'] : name));
