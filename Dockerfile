@@ -28,6 +28,8 @@ RUN setcap cap_ipc_lock=ep /usr/local/bin/with-ipc-lock
 COPY --from=build /application /opt/verbatim
 # Fails if Node needs a library that the image lacks.
 RUN verbatim --version && orderer version
+# The first process of a container ignores SIGTERM until it has a handler, so Node must not be the first.
+ENTRYPOINT ["tini", "-s", "--"]
 
 # Stands in for hyperledger/fabric-orderer. Like that image, it runs as root: compose files for it
 # mount keys that only their owner on the host may read.

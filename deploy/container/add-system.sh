@@ -5,7 +5,7 @@ image=$1
 # Node needs libatomic1 from version 25 on. The libraries of HSMs, such as SoftHSM's, need libssl3.
 packages='base-files busybox libc6 libatomic1 libgcc-s1 libstdc++6 libssl3
   libibverbs1 ibverbs-providers librdmacm1 libnl-3-200 libnl-route-3-200
-  libcap2 libcap2-bin libcap-ng0'
+  libcap2 libcap2-bin libcap-ng0 tini'
 
 mkdir -p "$image/var/lib/dpkg/status.d" "$image/usr/local/bin"
 cd "$(mktemp -d)"
@@ -16,7 +16,7 @@ for file in *.deb; do
   # Scanners for vulnerabilities read the versions here.
   dpkg-deb --field "$file" >"$image/var/lib/dpkg/status.d/${file%%_*}"
 done
-rm -rf "$image"/usr/lib/*/gconv "$image/usr/share/man" "$image/usr/share/lintian"
+rm -rf "$image"/usr/lib/*/gconv "$image/usr/bin/tini-static" "$image/usr/share/man" "$image/usr/share/lintian"
 find "$image/usr/share/doc" -type f ! -name copyright -delete
 for name in $("$image/bin/busybox" --list); do
   [ -e "$image/bin/$name" ] || ln -s busybox "$image/bin/$name"
