@@ -1,7 +1,7 @@
 # Orderers, Prometheus and Grafana on one machine. docs/containers.md describes it.
 #
-#     docker compose up --detach
-#     docker compose --profile coordination up --detach      # also a gateway for ZooKeeper's clients
+#     docker compose up --wait
+#     docker compose --profile coordination up --wait      # also a gateway for ZooKeeper's clients
 #
 # By default there are four orderers. VERBATIM_ORDERERS (1, 3, 4 or 5) and VERBATIM_FAULT_MODEL (byzantine,
 # hybrid or crash) in the file .env choose another network, by way of sizes.yaml.
@@ -30,12 +30,14 @@ x-size: &size
   VERBATIM_FAULT_MODEL: ${VERBATIM_FAULT_MODEL:-}
 
 # Makes the key of an orderer in its volume. A network of version 0.4 or earlier has its keys in `admin` instead.
+# The file `.empty` tells `init` that the volume has no chain.
 x-card: &card
   <<: *job
   command:
     - sh
     - -c
     - >-
+      empty=$$HOME/orderer$$VERBATIM_ID.empty; rm -f "$$empty"; [ -d "$$VERBATIM_ORDERER_HOME" ] || touch "$$empty";
       [ -e "$$VERBATIM_HOME/orderer$$VERBATIM_ID/key.pem" ] ||
       exec verbatim seed --card --settings /compose/orderer.json --counter-entry /run/verbatim-counter/entry
       >"$$HOME/orderer$$VERBATIM_ID.card"
@@ -311,7 +313,6 @@ services:
       VERBATIM_GATEWAY_SNAPSHOTS: /var/lib/verbatim/snapshots
       VERBATIM_GATEWAY_LISTEN: 0.0.0.0:2181
       VERBATIM_GATEWAY_OPERATIONS_LISTEN: 0.0.0.0:9181
-    ulimits: {nofile: 65536}
     healthcheck:
       test: [CMD, verbatim, coordination, probe]
       interval: 10s
@@ -329,6 +330,8 @@ services:
     pull_policy: never
     profiles: [tools]
     entrypoint: [verbatim]
+    # In the place of the image's entry point, it lets signals end the command.
+    init: true
     environment: {VERBATIM_GATEWAYS: "gateway:2181"}
     healthcheck: {disable: true}
     volumes: ["admin:/home/verbatim"]

@@ -30,6 +30,18 @@ if [ "$created" -ne "$VERBATIM_ORDERERS" ]; then
   exit 3
 fi
 
+# Each orderer that has had a folder has a record. If none has a folder now, the orderers would wait for a chain for ever.
+if [ -n "$(ls "$HOME/records")" ] && [ "$(find "$HOME" -maxdepth 1 -name 'orderer*.empty' | wc -l)" -eq "$created" ]; then
+  cat >&2 <<'END'
+The volumes of all orderers are empty, but the volume admin has a network. `docker compose down --volumes` keeps that
+volume while a container of the profile coordination exists.
+To delete the rest and begin a new network, run `docker compose --profile '*' down --volumes`.
+To keep the network, delete the orderers' volumes again, and restore them from their backups before `up`.
+END
+  exit 3
+fi
+rm -f "$HOME"/orderer*.empty
+
 add_client() {
   [ -s "$3" ] && return
   verbatim network clients add "$1" --role "$2" --replace --file "$VERBATIM_HOME/clients.json" >"$3.new"
