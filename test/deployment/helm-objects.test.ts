@@ -4,8 +4,7 @@ import { parse } from 'yaml';
 import { faultModelNames, faultModelOf } from '../../ledger/fault-model.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
 import { run, skipReason } from '../support/programs.ts';
-import { chart, flags, type Manifest, render, template } from './chart.ts';
-import { image } from './containers.ts';
+import { chart, flags, imageCommand, type Manifest, render, template } from './chart.ts';
 
 const rdma = ['rdma.enabled=true', 'rdma.addresses={10.9.0.1,10.9.0.2,10.9.0.3,fd00:9::4}'];
 
@@ -16,7 +15,7 @@ t.test('chart: the objects allow a cold start', { skip: skipReason('helm') }, as
   t.equal(spec.podManagementPolicy, 'Parallel');
   t.match(find('Service', spec.serviceName).spec, { publishNotReadyAddresses: true });
   const [orderer] = spec.template.spec.containers;
-  t.strictSame(orderer.command, image.command);
+  t.strictSame(orderer.args, imageCommand);
   const live = { httpGet: { path: '/livez' } };
   t.match(orderer, { startupProbe: live, livenessProbe: live });
   const { podAntiAffinity } = spec.template.spec.affinity;
@@ -47,6 +46,32 @@ t.test(
   },
 );
 
+t.test('chart: a new pod waits for its connections', { skip: skipReason('helm') }, async (t) => {
+  const cases = {
+    'replicas=4': { name: 'VERBATIM_CONNECT_SECONDS', value: '60' },
+    'connectSeconds=null': { name: 'VERBATIM_CONNECT_SECONDS', value: '60' },
+    'connectSeconds=0,fabric.enabled=true': { name: 'ORDERER_VERBATIM_CONNECTSECONDS', value: '0' },
+  };
+  for (const [values, variable] of Object.entries(cases)) {
+    const [orderer] = (await render(values))('StatefulSet').spec.template.spec.containers;
+    t.strictSame(orderer.env.at(-1), variable, values);
+  }
+});
+
+t.test(
+  'chart: browsers may use the names of the Service',
+  { skip: skipReason('helm') },
+  async (t) => {
+    const names = ['', '.ledger.svc', '.ledger.svc.cluster.local'].map((end) => `verbatim${end}`);
+    const settingsOf = async (values: string) =>
+      parse(Object.values<string>((await render(values))('ConfigMap').data)[0]!);
+    const { api } = await settingsOf('settings.api.hosts={ledger.example.com}');
+    t.strictSame(api.hosts, [...names, 'ledger.example.com']);
+    const { Verbatim } = await settingsOf('fabric.enabled=true,settings.Verbatim.Hosts=a\\,b');
+    t.strictSame(Verbatim.Hosts, [...names, 'a', 'b']);
+  },
+);
+
 t.test('chart: a counter has its own user and volume', { skip: skipReason('helm') }, async (t) => {
   const find = await render(
     'fabric.enabled=true,counter.enabled=true,persistence.storageClass=fast',
@@ -69,7 +94,7 @@ t.test('chart: a counter has its own user and volume', { skip: skipReason('helm'
     spec: { storageClassName: 'fast' },
   });
   const { Socket } = parse(find('ConfigMap').data['orderer.yaml']).Verbatim.Counter;
-  t.ok(containers[1].command.includes(`--socket=${Socket}`));
+  t.ok(containers[1].args.includes(`--socket=${Socket}`));
   t.ok(find('RoleBinding'), 'it may create its record');
   t.ok(await render('counter=null,faultModel=null'), 'older values have neither');
 });
@@ -166,6 +191,7 @@ t.test('chart: invalid values are rejected', { skip: skipReason('helm') }, async
     'gateways.enabled=true,gateways.clientCaSecret=clients': /needs gateways.tlsSecret/,
     'gateways.enabled=true,gateways.replicas=null': /--reset-then-reuse-values/,
     'settings.copiedFolder=vote': /cannot be set/,
+    'settings.connectSeconds=1': /cannot be set/,
     'fabric.enabled=true,settings.Verbatim.CopiedFolder=vote': /cannot be set/,
     'fabric.enabled=true,gateways.enabled=true': /exclude each other/,
   };
@@ -196,12 +222,12 @@ t.test('chart: gateways are apart from the orderers', { skip: skipReason('helm')
   t.match(find('Service', serviceName).metadata.labels, monitor.selector.matchLabels);
   t.match(monitor.endpoints[0].relabelings, [{ replacement: /^verbatim-gateways\// }]);
 
-  const [{ command, env, volumeMounts }] = pod.spec.containers;
+  const [{ args, env, volumeMounts }] = pod.spec.containers;
   const files = pod.spec.volumes.flatMap(({ name, secret }: Manifest) => {
     const { mountPath } = volumeMounts.find((mount: Manifest) => mount.name === name);
     return (secret?.items ?? []).map(({ path }: Manifest) => `${mountPath}/${path}`);
   });
-  const named = JSON.stringify([command, env]).match(/\/etc\/[^ "]+/g)!;
+  const named = JSON.stringify([args, env]).match(/\/etc\/[^ "]+/g)!;
   t.strictSame(files.sort(), named.sort(), 'it mounts the files that it reads, and no others');
   t.equal(files.length, 7);
 });

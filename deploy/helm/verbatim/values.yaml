@@ -68,6 +68,10 @@ tls:
 # After SIGTERM, a pod serves on for this time, while Services and ingresses take it out.
 drainSeconds: 5
 
+# A new pod is not ready until it has connected to all other orderers, or for at most this time.
+# It must be longer than the cluster caches the address of a pod, which is usually 30 s.
+connectSeconds: 60
+
 # RollingUpdate: an upgrade replaces the orderers one by one. It is rejected while one is not ready.
 # OnDelete: an orderer gets the new version when you delete its pod.
 updateStrategy: RollingUpdate

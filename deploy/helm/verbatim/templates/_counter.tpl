@@ -37,7 +37,7 @@ securityContext:
 {{- define "verbatim.counter.seed" -}}
 - name: seed-counter
   {{- include "verbatim.counter.container" . | nindent 2 }}
-  command:
+  args:
     - verbatim
     - counter
     - seed
@@ -63,7 +63,7 @@ securityContext:
 {{- define "verbatim.counter.process" -}}
 - name: counter
   {{- include "verbatim.counter.container" . | nindent 2 }}
-  command:
+  args:
     - node
     - --max-semi-space-size=4
     - --v8-pool-size=1

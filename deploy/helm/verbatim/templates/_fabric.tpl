@@ -45,10 +45,12 @@
 {{- if include "verbatim.hasCounter" . }}
 {{- $_ := set $settings.Verbatim "Counter" (dict "Socket" (include "verbatim.counter.socket" .)) }}
 {{- end }}
-{{- range $key := list "CopiedFolder" "DrainSeconds" }}
+{{- range $key := list "CopiedFolder" "DrainSeconds" "ConnectSeconds" }}
 {{- if hasKey (dig "Verbatim" dict $values.settings) $key }}
 {{- fail (printf "settings.Verbatim.%s cannot be set: see docs/kubernetes.md." $key) }}
 {{- end }}
 {{- end }}
-{{- mustMergeOverwrite $settings (deepCopy $values.settings) | toYaml }}
+{{- $settings = mustMergeOverwrite $settings (deepCopy $values.settings) }}
+{{- $_ := set $settings.Verbatim "Hosts" (include "verbatim.hosts" (list . $settings.Verbatim.Hosts) | splitList ",") }}
+{{- toYaml $settings }}
 {{- end }}

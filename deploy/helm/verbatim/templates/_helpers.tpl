@@ -133,12 +133,25 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- if include "verbatim.hasCounter" . }}
 {{- $_ := set $settings "counter" (dict "socket" (include "verbatim.counter.socket" .)) }}
 {{- end }}
-{{- range $key := list "id" "copiedFolder" "drainSeconds" }}
+{{- range $key := list "id" "copiedFolder" "drainSeconds" "connectSeconds" }}
 {{- if hasKey $values.settings $key }}
 {{- fail (printf "settings.%s cannot be set: see docs/kubernetes.md." $key) }}
 {{- end }}
 {{- end }}
-{{- mustMergeOverwrite $settings (deepCopy $values.settings) | toPrettyJson }}
+{{- $settings = mustMergeOverwrite $settings (deepCopy $values.settings) }}
+{{- $_ := set $settings.api "hosts" (include "verbatim.hosts" (list . $settings.api.hosts) | splitList ",") }}
+{{- toPrettyJson $settings }}
+{{- end }}
+
+{{/*
+The names of the Service, and then those in the settings, with commas. Without TLS, an orderer refuses other names to
+browsers, and to the `fetch` of Node 26, which looks the same. The name without `.svc` is left out: it may be a web site.
+*/}}
+{{- define "verbatim.hosts" -}}
+{{- $root := first . }}
+{{- $name := include "verbatim.name" $root }}
+{{- $service := printf "%s.%s.svc" $name $root.Release.Namespace }}
+{{- list $name $service (print $service "." $root.Values.clusterDomain) (last . | join ",") | compact | join "," }}
 {{- end }}
 
 {{- define "verbatim.environment" -}}

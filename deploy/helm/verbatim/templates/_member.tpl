@@ -13,7 +13,7 @@ containers:
   - name: orderer
     image: {{ include "verbatim.image" . }}
     imagePullPolicy: {{ $values.image.pullPolicy }}
-    command: [/opt/verbatim/deploy/container/member.sh]
+    args: [/opt/verbatim/deploy/container/member.sh]
     env:
       - {name: VERBATIM_HOME, value: /var/lib/verbatim}
       - {name: VERBATIM_ORDERER_HOME, value: ""}

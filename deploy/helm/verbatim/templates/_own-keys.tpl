@@ -25,7 +25,7 @@ securityContext:
 {{- $counterFolder := include "verbatim.counter.socket" . | dir -}}
 - name: card
   {{- include "verbatim.initContainer" . | nindent 2 }}
-  command: [verbatim, seed, --card, --settings=/etc/verbatim/settings/orderer.json, --counter-entry={{ $counterFolder }}/entry]
+  args: [verbatim, seed, --card, --settings=/etc/verbatim/settings/orderer.json, --counter-entry={{ $counterFolder }}/entry]
   volumeMounts:
     - {name: data, mountPath: /var/lib/verbatim}
     - {name: settings, mountPath: /etc/verbatim/settings, readOnly: true}
@@ -34,7 +34,7 @@ securityContext:
     {{- end }}
 - name: wait
   {{- include "verbatim.initContainer" . | nindent 2 }}
-  command: [sh, -c, "trap 'exit 1' TERM; until [ -e /etc/verbatim/network/genesis.block ]; do sleep 1; done"]
+  args: [sh, -c, "trap 'exit 1' TERM; until [ -e /etc/verbatim/network/genesis.block ]; do sleep 1; done"]
   volumeMounts:
     - {name: network, mountPath: /etc/verbatim/network, readOnly: true}
 {{- end }}

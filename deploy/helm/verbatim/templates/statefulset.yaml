@@ -97,7 +97,7 @@ spec:
         # Creates the folder in an empty volume, and gives the orderer its own key and no other one.
         - name: seed
           {{- include "verbatim.initContainer" . | nindent 10 }}
-          command:
+          args:
             {{- if $isFabric }}
             # Only the key: a channel gets its folder when it is joined.
             - tar
@@ -131,13 +131,11 @@ spec:
         - name: orderer
           image: {{ include "verbatim.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          command:
-            {{- if .Values.rdma.enabled }}
-            # Replaces itself by Node, which keeps the capability.
-            - with-ipc-lock
-            - --inh-caps=+ipc_lock
-            - --ambient-caps=+ipc_lock
-            {{- end }}
+          {{- if .Values.rdma.enabled }}
+          # Only the first program gets the capability. It passes it on to the image's entry point.
+          command: [with-ipc-lock, --inh-caps=+ipc_lock, --ambient-caps=+ipc_lock, tini, -s, --]
+          {{- end }}
+          args:
             {{- if $isFabric }}
             - orderer
             {{- else }}
@@ -152,7 +150,11 @@ spec:
             - --no-memory-reducer
             - /opt/verbatim/out/orderer/main.js
             {{- end }}
-          env: {{- include "verbatim.environment" . | nindent 12 }}
+          env:
+            {{- include "verbatim.environment" . | nindent 12 }}
+            # Not in the ConfigMap: pods of the previous version read that too, and reject settings that they do not know.
+            - name: {{ $isFabric | empty | ternary "VERBATIM_CONNECT_SECONDS" "ORDERER_VERBATIM_CONNECTSECONDS" }}
+              value: {{ kindIs "invalid" .Values.connectSeconds | ternary 60 .Values.connectSeconds | quote }}
           terminationMessagePolicy: FallbackToLogsOnError
           ports:
             - {name: api, containerPort: 8001}

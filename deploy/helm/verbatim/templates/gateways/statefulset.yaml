@@ -61,7 +61,7 @@ spec:
           image: {{ include "verbatim.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           # The group of the pod can read the files of a Secret, and a gateway rejects such a key.
-          command:
+          args:
             - sh
             - -c
             - umask 077 && cat /etc/verbatim/key/key.pem >/run/verbatim/key.pem && exec verbatim coordination start
