@@ -1,6 +1,9 @@
 /**
  * `node .ci/client-package.mjs FOLDER` writes the package `@verbatim-bft/client` into that folder, from the compiled
  * modules. The libraries of `@noble` are bundled, because as whole packages they would take it beyond 5 MB.
+ *
+ * `undici` stays a dependency, with the one version that was tested. So `npm audit` sees it in an application, which
+ * can replace it with `overrides`, and a bundler for browsers leaves it out.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,6 +15,9 @@ import { joinDeclarations } from '../deploy/declarations.mjs';
 const root = join(import.meta.dirname, '..');
 const read = (path) => readFileSync(join(root, path), 'utf8');
 const { version, license, engines, dependencies } = JSON.parse(read('package.json'));
+const locked = JSON.parse(read('package-lock.json')).packages;
+const versionsOf = (names) =>
+  Object.fromEntries(names.map((name) => [name, locked[`node_modules/${name}`].version]));
 const bundled = Object.keys(dependencies).filter((name) => name.startsWith('@noble/'));
 
 const manifest = {
@@ -27,7 +33,8 @@ const manifest = {
     '.': { types: './index.d.ts', browser: './browser.js', default: './node.js' },
     './package.json': './package.json',
   },
-  dependencies: { undici: dependencies.undici },
+  dependencies: versionsOf(['undici']),
+  devDependencies: versionsOf(bundled),
 };
 
 const folder = mkdtempSync(join(tmpdir(), 'verbatim-client-'));

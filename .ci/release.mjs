@@ -1,6 +1,6 @@
 /**
  * `npm run release` writes the files of a release to `release/`: the npm package with addons for both
- * processors, the package of the client, the Helm chart, the list of dependencies, and their checksums. It publishes nothing.
+ * processors, the package of the client, a list of dependencies for each, the Helm chart, and their checksums. It publishes nothing.
  *
  * It builds in a new copy of the last commit, so that no file that git ignores, and no result of an earlier
  * build, gets into the package. `release/` is replaced only when all files are complete.
@@ -8,6 +8,7 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
+  copyFileSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -19,27 +20,21 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import {
-  acquireLock,
+  addonFile,
   addons,
+  findMissingHeaders,
   findPlatformCompilers,
   root,
-  SetupError,
-  toSetupError,
+  runOrFail,
+  whileLocked,
 } from '../deploy/addons.mjs';
+import { runChecked, SetupError } from '../deploy/requirements.mjs';
 
 const chartFolder = 'deploy/helm/verbatim';
 const releaseFolder = join(root, 'release');
 /** The work of a run. It is beside `release/`, because a rename cannot cross file systems. */
 const scratchFolder = join(root, '.release');
 const namedFilesMax = 5;
-
-/** Runs a command, and returns its standard output. Throws if it fails. */
-function outputOf(command, args, cwd = root) {
-  const result = spawnSync(command, args, { cwd, encoding: 'utf8', maxBuffer: 64 << 20 });
-  if (result.status === 0) return result.stdout;
-  const output = result.error?.message ?? result.stdout + result.stderr;
-  throw toSetupError(`${command} ${args[0]}`, { code: result.status ?? result.signal, output });
-}
 
 const linesOf = (text) => text.split('\n').filter((line) => line !== '');
 
@@ -53,22 +48,22 @@ function nameFiles(files) {
 
 // Each of the following checks returns its objections, as sentences with cause and remedy.
 
-function checkCommitted() {
-  const status = outputOf('git', ['status', '--porcelain', '--untracked-files']);
+async function checkCommitted() {
+  const status = await runOrFail('git', ['status', '--porcelain', '--untracked-files']);
   const files = linesOf(status).map((line) => line.slice(3));
   return files.length === 0
     ? []
     : [`These files differ from the last commit: ${nameFiles(files)}. Commit or remove them.`];
 }
 
-function checkTested(commit) {
+async function checkTested(commit) {
   const remedy = 'Run it until no test fails and none is skipped.';
   const tree = read('.ci/passed-tree').trim();
   const isKnown =
     /^[0-9a-f]{40,64}$/.test(tree) &&
     spawnSync('git', ['cat-file', '-e', tree], { cwd: root }).status === 0;
   if (!isKnown) return [`\`.ci/run all\` has not passed in this checkout. ${remedy}`];
-  const files = linesOf(outputOf('git', ['diff', '--name-only', tree, commit]));
+  const files = linesOf(await runOrFail('git', ['diff', '--name-only', tree, commit]));
   return files.length === 0
     ? []
     : [`\`.ci/run all\` passed for a tree that differs in ${nameFiles(files)}. ${remedy}`];
@@ -90,9 +85,7 @@ function checkVersions(version) {
 }
 
 function checkTools(platforms) {
-  const missingHeaders = addons
-    .flatMap(({ headers }) => headers)
-    .filter((header) => !existsSync(header));
+  const missingHeaders = findMissingHeaders();
   return [
     ...platforms
       .filter(({ compiler }) => compiler === undefined)
@@ -107,34 +100,43 @@ function checkTools(platforms) {
   ].filter((objection) => objection !== false);
 }
 
-function packPackage(source, target, platforms) {
+async function packPackage(source, target, platforms) {
   // `prepack` does this, too, but npm leaves it out for a user who has set `ignore-scripts`.
-  outputOf(
-    'node',
-    ['deploy/setup.mjs', 'packages', 'javascript', 'packaged', '--project=distribution'],
-    source,
-  );
-  outputOf('npm', ['pack', '--ignore-scripts', '--pack-destination', target], source);
+  const steps = ['packages', 'javascript', 'packaged', '--project=distribution'];
+  await runOrFail('node', ['deploy/setup.mjs', ...steps], source);
+  await runOrFail('npm', ['pack', '--ignore-scripts', '--pack-destination', target], source);
   const [file] = readdirSync(target);
-  const packed = linesOf(outputOf('tar', ['--list', '--file', join(target, file)]));
+  const packed = linesOf(await runOrFail('tar', ['--list', '--file', join(target, file)]));
   const missing = platforms
-    .flatMap(({ platform }) =>
-      addons.map(({ folder, name }) => `${folder}/${platform}/${name}.node`),
-    )
+    .flatMap(({ platform }) => addons.map((addon) => addonFile(addon, platform)))
     .filter((addon) => !packed.includes(`package/${addon}`));
   if (missing.length > 0)
     throw new SetupError(`The package lacks ${nameFiles(missing)}. Check "files" in package.json.`);
 }
 
 /**
- * In the format CycloneDX. This changes the copy: it removes the tools for development from the lock file, because
- * `npm sbom --omit=dev` also omits each dependency that the product shares with one of these tools.
+ * The list, in the format CycloneDX, of what the lock file has for a package with this manifest. npm gets a project
+ * without tools for development, because `npm sbom --omit=dev` also omits each dependency that the product shares
+ * with one of these tools.
  */
-function listDependencies(source) {
-  const npm = (...args) => outputOf('npm', [...args, '--loglevel=error'], source);
-  npm('pkg', 'delete', 'devDependencies');
-  npm('install', '--package-lock-only', '--ignore-scripts', '--prefer-offline');
-  return npm('sbom', '--package-lock-only', '--sbom-format=cyclonedx');
+async function listDependencies(source, { devDependencies, ...manifest }) {
+  // In the list, npm names the project after its folder.
+  const folder = join(source, '../lists', manifest.name);
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
+  for (const name of ['package-lock.json', '.npmrc'])
+    copyFileSync(join(source, name), join(folder, name));
+  const npm = (...args) => runOrFail('npm', [...args, '--package-lock-only'], folder);
+  await npm('install', '--ignore-scripts', '--offline');
+  return npm('sbom', '--sbom-format=cyclonedx');
+}
+
+/** Its `devDependencies` are compiled into the client's files, so its list must name them, too. */
+async function readClientManifest(folder, { version }) {
+  const file = join(folder, `verbatim-bft-client-${version}.tgz`);
+  const args = ['--extract', '--to-stdout', '--file', file, 'package/package.json'];
+  const manifest = JSON.parse(await runOrFail('tar', args));
+  return { ...manifest, dependencies: { ...manifest.dependencies, ...manifest.devDependencies } };
 }
 
 function writeChecksums(folder) {
@@ -147,20 +149,27 @@ function writeChecksums(folder) {
   writeFileSync(join(folder, 'SHA256SUMS'), lines.join(''));
 }
 
-function build(commit, version, platforms) {
+async function build(commit, manifest, platforms) {
   // A folder with a new name, because a compiler of a run that was killed may still write to the last one.
   mkdirSync(scratchFolder, { recursive: true });
   const work = mkdtempSync(`${scratchFolder}/`);
-  // In the list of dependencies, npm names the project after its folder.
   const [source, target] = [join(work, 'verbatim'), join(work, 'release')];
   for (const folder of [source, target]) mkdirSync(folder);
-  outputOf('git', ['archive', '--output', join(work, 'source.tar'), commit]);
-  outputOf('tar', ['--extract', '--no-same-owner', '--file', join(work, 'source.tar')], source);
+  const archive = join(work, 'source.tar');
+  await runOrFail('git', ['archive', '--output', archive, commit]);
+  await runOrFail('tar', ['--extract', '--no-same-owner', '--file', archive], source);
 
-  packPackage(source, target, platforms);
-  outputOf('node', ['.ci/client-package.mjs', target], source);
-  outputOf('helm', ['package', chartFolder, '--destination', target], source);
-  writeFileSync(join(target, `verbatim-${version}.cdx.json`), listDependencies(source));
+  await packPackage(source, target, platforms);
+  await runOrFail('node', ['.ci/client-package.mjs', target], source);
+  await runOrFail('helm', ['package', chartFolder, '--destination', target], source);
+  const lists = {
+    verbatim: manifest,
+    'verbatim-client': await readClientManifest(target, manifest),
+  };
+  for (const [name, each] of Object.entries(lists)) {
+    const file = join(target, `${name}-${manifest.version}.cdx.json`);
+    writeFileSync(file, await listDependencies(source, each));
+  }
   writeChecksums(target);
 
   if (existsSync(releaseFolder)) renameSync(releaseFolder, join(work, 'replaced'));
@@ -171,31 +180,28 @@ async function main() {
   if (process.argv.length > 2) throw new SetupError('`npm run release` takes no arguments.');
   if (!existsSync(join(root, '.git')))
     throw new SetupError(`${root} is no git checkout. Make the release in a clone.`);
-  const commit = outputOf('git', ['rev-parse', 'HEAD']).trim();
-  const { version } = JSON.parse(read('package.json'));
+  const commit = (await runOrFail('git', ['rev-parse', 'HEAD'])).trim();
+  const manifest = JSON.parse(read('package.json'));
+  const { version } = manifest;
   const platforms = await findPlatformCompilers();
   const objections = [
-    ...checkCommitted(),
+    ...(await checkCommitted()),
     ...checkVersions(version),
-    ...checkTested(commit),
+    ...(await checkTested(commit)),
     ...checkTools(platforms),
   ];
   if (objections.length > 0)
     throw new SetupError(['No release was made.', ...objections].join('\n- '));
 
-  const lock = await acquireLock();
-  console.log(`Building version ${version} from commit ${commit.slice(0, 8)} …`);
-  try {
-    build(commit, version, platforms);
-  } finally {
-    rmSync(scratchFolder, { recursive: true, force: true, maxRetries: 10 });
-    lock.close();
-  }
+  await whileLocked(async () => {
+    console.log(`Building version ${version} from commit ${commit.slice(0, 8)} …`);
+    try {
+      await build(commit, manifest, platforms);
+    } finally {
+      rmSync(scratchFolder, { recursive: true, force: true, maxRetries: 10 });
+    }
+  });
   for (const name of readdirSync(releaseFolder).sort()) console.log(`release/${name}`);
 }
 
-main().catch((error) => {
-  if (error.code === 'ENOSPC') error = toSetupError('', { output: 'ENOSPC' });
-  console.error(error instanceof SetupError ? error.message : error);
-  process.exit(1);
-});
+await runChecked(1, main);

@@ -1,5 +1,5 @@
 /**
- * Bundles the scripts and styles of the dashboard, and compresses them. `deploy/setup.mjs` and
+ * Bundles the scripts and styles of the dashboard, and compresses them. `deploy/build-steps.mjs` and
  * `deploy/complete-package.mjs` call it; it is plain JavaScript, because nothing is compiled yet.
  */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,18 +7,20 @@ import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
 import { brotliCompressSync, gzipSync } from 'node:zlib';
 
-/** Returns a warning if it fails: esbuild's program is an optional package, and all else works without it. */
-export function buildDashboard(folder) {
+/**
+ * `bundler` is the package `esbuild`, or in an installed package `esbuild-wasm`, which is slower, but the same for all
+ * processors. Returns a warning if it fails, because all else works without the dashboard.
+ */
+export function buildDashboard(folder, bundler) {
   try {
-    bundle(folder);
+    // Loaded here, because this file is imported before the packages are installed.
+    bundle(folder, createRequire(import.meta.url)(bundler));
   } catch (error) {
     return `The dashboard was not built: ${error.message}\n`;
   }
 }
 
-function bundle(folder) {
-  // Loaded here, because this file is imported before the packages are installed.
-  const { buildSync } = createRequire(import.meta.url)('esbuild');
+function bundle(folder, { buildSync }) {
   const options = {
     absWorkingDir: import.meta.dirname,
     bundle: true,

@@ -9,10 +9,11 @@ import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { createServer } from 'node:net';
 import { availableParallelism } from 'node:os';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { basename, dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { noCompilerError, SetupError } from './requirements.mjs';
 
-export const root = join(dirname(fileURLToPath(import.meta.url)), '..');
+export const root = join(import.meta.dirname, '..');
 
 export const addons = [
   {
@@ -31,8 +32,12 @@ export const addons = [
   },
 ];
 
-/** An error that the user can fix. Printed without a stack trace. */
-export class SetupError extends Error {}
+/** The path in the project of an addon for this machine, or of that for a platform of the package. */
+export const addonFile = ({ folder, name }, platform = '') =>
+  join(folder, platform, `${name}.node`);
+
+export const findMissingHeaders = () =>
+  addons.flatMap(({ headers }) => headers).filter((header) => !existsSync(header));
 
 /** All files below a folder, sorted; empty if the folder does not exist. */
 export async function listFiles(folder) {
@@ -40,30 +45,42 @@ export async function listFiles(folder) {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true });
   return entries
     .filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath ?? entry.path, entry.name))
+    .map((entry) => join(entry.parentPath, entry.name))
     .sort();
 }
 
-/** Runs a command, and returns its exit code and the last 64 KiB of its output. */
-export function run(command, args) {
+/** Runs a command. Returns its exit code, its standard output, and the last 64 KiB of all its output. */
+export function run(command, args, cwd = root) {
   return new Promise((resolve, reject) => {
-    const child = spawn(command, args, { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });
-    let output = '';
-    const append = (chunk) => {
-      output = (output + chunk).slice(-65_536);
-    };
-    child.stdout.on('data', append);
-    child.stderr.on('data', append);
-    child.on('error', reject);
-    child.on('close', (code, signal) => resolve({ code: code ?? signal, output }));
+    const child = spawn(command, args, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
+    let [stdout, output] = ['', ''];
+    for (const stream of [child.stdout, child.stderr])
+      stream.setEncoding('utf8').on('data', (text) => (output = (output + text).slice(-65_536)));
+    child.stdout.on('data', (text) => (stdout += text));
+    child.on('error', (error) =>
+      reject(
+        error.code === 'ENOENT'
+          ? new SetupError(`Install \`${command}\`, which was not found.`)
+          : error,
+      ),
+    );
+    child.on('close', (code, signal) => resolve({ code: code ?? signal, stdout, output }));
   });
 }
 
+/** Returns the standard output of a command, and throws a SetupError if it fails. */
+export async function runOrFail(command, args, cwd) {
+  const result = await run(command, args, cwd);
+  if (result.code !== 0) throw toSetupError(`${basename(command)} ${args[0]}`, result);
+  return result.stdout;
+}
+
+const fullDiskError = () =>
+  new SetupError(`The disk is full. Free some space for ${root}, and try again.`);
+
 /** Converts the output of a failed command to an error, with a short message for known causes. */
 export function toSetupError(task, { code, output }) {
-  if (/ENOSPC|No space left on device/.test(output)) {
-    return new SetupError(`The disk is full. Free some space for ${root}, and try again.`);
-  }
+  if (/ENOSPC|No space left on device/.test(output)) return fullDiskError();
   if (
     /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ENETUNREACH|ETIMEDOUT|ERR_SOCKET_TIMEOUT/.test(
       output,
@@ -86,6 +103,12 @@ export async function findCompiler(
   return undefined;
 }
 
+export async function requireCompiler() {
+  const compiler = await findCompiler();
+  if (compiler === undefined) throw noCompilerError();
+  return compiler;
+}
+
 /** The processors for which a package has built addons, with the names that GCC has for them. */
 const packagedProcessors = { x64: 'x86_64', arm64: 'aarch64' };
 
@@ -102,9 +125,6 @@ export function findPlatformCompilers() {
     }),
   );
 }
-
-export const noCompiler =
-  'No C++ compiler was found. Install one (Debian, Ubuntu: apt-get install g++; Fedora: dnf install gcc-c++), and try again.';
 
 /** The flags of every compilation. The headers come from npm packages. */
 export function compilerFlags() {
@@ -160,15 +180,21 @@ async function runInParallel(items, work) {
  * Prevents two builds of this folder from running at the same time. The lock is an abstract Unix
  * socket, which the kernel removes when the process ends.
  */
-export async function acquireLock() {
+export async function whileLocked(build) {
   const name = `\0verbatim-setup-${createHash('sha256').update(root).digest('hex').slice(0, 32)}`;
-  for (let waited = false; ; waited = true) {
-    const server = createServer();
-    const error = await new Promise((resolve) => {
-      server.once('error', resolve).listen(name, () => resolve(undefined));
-    });
-    if (error?.code !== 'EADDRINUSE') return server;
+  const server = createServer();
+  const listen = () =>
+    new Promise((resolve) => server.once('error', resolve).listen(name, resolve));
+  for (let waited = false; (await listen())?.code === 'EADDRINUSE'; waited = true) {
     if (!waited) console.log('Waiting for another setup in this folder …');
-    await new Promise((resolve) => setTimeout(resolve, 200));
+    server.removeAllListeners();
+    await sleep(200);
+  }
+  try {
+    await build();
+  } catch (error) {
+    throw error.code === 'ENOSPC' ? fullDiskError() : error;
+  } finally {
+    server.close();
   }
 }

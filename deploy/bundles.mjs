@@ -1,13 +1,13 @@
 /**
  * Joins the compiled modules of the executables into a few files in `out/bundles/`, because Node takes
- * longer to find and link hundreds of modules than to run them. Other packages are not included, so
- * that npm can update them.
+ * longer to find and link hundreds of modules than to run them. Other packages are not included: they
+ * stay in `node_modules/`, where tools can compare them with the list of dependencies.
  *
- * The compiled file of an executable is kept as `<name>.unbundled.js`, and its path gets an import of
- * the bundle. All other compiled modules stay, for the library, the tests and the benchmarks.
+ * The compiled file of an executable is kept as `<name>.unbundled.js`, and its path gets a module that
+ * checks the version of Node, and imports the bundle. All other compiled modules stay, for the library, the tests and the benchmarks.
  */
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { readFile, rm } from 'node:fs/promises';
+import { copyFile, readFile, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { listFiles } from './addons.mjs';
@@ -40,7 +40,7 @@ const unbundledOf = (file) => file.replace(/\.js$/, '.unbundled.js');
 const moduleFileOf = (file) =>
   existsSync(unbundledOf(file)) &&
   existsSync(file) &&
-  readFileSync(file, 'utf8').startsWith("import '../bundles/")
+  readFileSync(file, 'utf8').includes("'../bundles/")
     ? unbundledOf(file)
     : file;
 
@@ -63,7 +63,14 @@ export function useBundle(out, name) {
     const file = join(out, module);
     if (moduleFileOf(file) !== file) continue;
     renameSync(file, unbundledOf(file));
-    writeFileSync(file, `import '../bundles/${name}/${bundleNameOf(module)}.js';\n`);
+    const [check, bundle] = ['requirements', bundleNameOf(module)].map(
+      (each) => `'../bundles/${name}/${each}.js'`,
+    );
+    const lines = [
+      `import { runChecked } from ${check};`,
+      `runChecked(3, () => import(${bundle}));`,
+    ];
+    writeFileSync(file, `${lines.join('\n')}\n`);
   }
 }
 
@@ -75,6 +82,8 @@ export async function makeBundle(out, name) {
     const threadModules = await findThreadModules(out);
     const modules = [...bundles[name].executables, ...(name === 'orderers' ? threadModules : [])];
     await bundle(out, folder, modules, threadModules);
+    // An image has only `out/`.
+    await copyFile(join(import.meta.dirname, 'requirements.mjs'), join(folder, 'requirements.js'));
   } catch (error) {
     return `The ${name} were not bundled, and start more slowly: ${error.message}\n`;
   }

@@ -1,8 +1,8 @@
 /**
  * Compiles what an installed package lacks (`first-use.mjs`). A package file has compiled JavaScript, and
  * addons for common machines. A package that was installed from git without install scripts has
- * neither, and other machines need addons of their own. npm installs no compiler then, and Node 20
- * cannot remove types, so `@swc/wasm-typescript` does that.
+ * neither, and other machines need addons of their own. The package has no TypeScript compiler, and
+ * Node 20 cannot remove types, so `@swc/wasm-typescript` does that.
  */
 import {
   existsSync,
@@ -18,15 +18,17 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { buildDashboard } from '../dashboard/build.mjs';
 import {
-  acquireLock,
+  addonFile,
   addons,
   compileAddon,
   compilerFlags,
   findCompiler,
+  requireCompiler,
   root,
-  SetupError,
+  whileLocked,
 } from './addons.mjs';
 import { assetsFolder, productFolders, writeReleasedModules } from './build-layout.mjs';
+import { isSuitablePlatform, SetupError } from './requirements.mjs';
 
 const load = createRequire(import.meta.url);
 
@@ -43,7 +45,7 @@ export function compileSources() {
         }
       }
       writeReleasedModules(unfinished);
-      const warning = buildDashboard(assetsFolder(unfinished));
+      const warning = buildDashboard(assetsFolder(unfinished), 'esbuild-wasm');
       if (warning) console.error(warning.trimEnd());
       renameSync(unfinished, out);
     } finally {
@@ -67,46 +69,23 @@ function removeTypes(source, target) {
 }
 
 /**
- * Compiles the addons that cannot be loaded. Without a compiler, throws if the command needs them
- * (`isRequired`).
+ * Compiles the addons that cannot be loaded. Where that is impossible, it throws only if the command needs
+ * them (`isRequired`).
  */
 export async function compileMissingAddons(isRequired) {
   const platform = `linux-${process.arch}`;
-  const missing = addons.filter(
-    ({ name }) => !canLoad(`#${name}`) && !canLoad(`#${name}/${platform}`),
-  );
-  if (missing.length === 0) return;
-  const compiler = await findCompiler();
-  if (compiler === undefined) {
-    if (!isRequired) return;
-    throw new SetupError(
-      `Orderers need native addons. This package has none that load on this machine (${describeMachine()}), and there is no C++ compiler to build them. Install one, and type the command again:
-  Debian, Ubuntu   apt-get install g++
-  Fedora, RHEL     dnf install gcc-c++
-  Alpine           apk add g++
-The client library, and commands for orderers on other machines, work without them.`,
-    );
-  }
+  const isMissing = ({ name }) => !canLoad(`#${name}`) && !canLoad(`#${name}/${platform}`);
+  if (!addons.some(isMissing)) return;
+  if (!isRequired && !(isSuitablePlatform() && (await findCompiler()))) return;
+  const compiler = await requireCompiler();
   console.error(`Compiling addons for this machine (${platform}), once. This takes two minutes …`);
-  const lock = await acquireLock();
-  try {
-    for (const addon of missing) {
-      if (canLoad(`#${addon.name}`)) continue; // another process was faster
-      const target = join(root, addon.folder, `${addon.name}.node`);
-      await compileAddon(addon, target, compiler, compilerFlags());
-    }
-  } catch (error) {
+  await whileLocked(async () => {
+    // Another process may have been faster.
+    for (const addon of addons.filter(isMissing))
+      await compileAddon(addon, join(root, addonFile(addon)), compiler, compilerFlags());
+  }).catch((error) => {
     throw explain(error);
-  } finally {
-    lock.close();
-  }
-}
-
-/** Such as `linux-x64, glibc 2.31`: the package's addons are for glibc 2.34 and later. */
-function describeMachine() {
-  const { glibcVersionRuntime } = process.report.getReport().header;
-  const library = glibcVersionRuntime === undefined ? 'musl' : `glibc ${glibcVersionRuntime}`;
-  return `${process.platform}-${process.arch}, ${library}`;
+  });
 }
 
 function canLoad(name) {

@@ -3,6 +3,7 @@
  * so it loads the code for that (`complete-package.mjs`) only when it is needed.
  */
 import { existsSync } from 'node:fs';
+import { requirePlatform, runChecked, SetupError } from './requirements.mjs';
 
 const importCompilers = () => import('./complete-package.mjs');
 
@@ -13,29 +14,18 @@ const isInstalled = import.meta.url.split('/').includes('node_modules');
  * Runs a compiled program. An installed package is completed first: with addons if the program uses
  * them (`usesAddons`), which fails without a compiler only if it cannot do without (`needsAddons`).
  */
-export async function runProgram(file, { usesAddons, needsAddons }) {
-  // All programs need this property, so an older Node would end with a TypeError.
-  if (import.meta.dirname === undefined) {
-    console.error(`Verbatim needs Node.js 20.19 or later, and this is ${process.versions.node}.`);
-    process.exit(3);
-  }
-  const program = new URL(`../out/${file}`, import.meta.url);
-  try {
+export function runProgram(file, { usesAddons, needsAddons }) {
+  return runChecked(3, async () => {
+    if (needsAddons) requirePlatform();
     if (isInstalled) {
       await compileJavaScript();
       if (usesAddons) await (await importCompilers()).compileMissingAddons(needsAddons);
     }
-    if (existsSync(program)) await import(program);
-    else {
-      console.error('Verbatim is not built yet: run `npm start`, or `npm run build`.');
-      process.exitCode = 3;
-    }
-  } catch (error) {
-    const { SetupError } = await import('./addons.mjs');
-    if (!(error instanceof SetupError)) throw error;
-    console.error(error.message);
-    process.exitCode = 3;
-  }
+    const program = new URL(`../out/${file}`, import.meta.url);
+    if (!existsSync(program))
+      throw new SetupError('Verbatim is not built yet: run `npm start`, or `npm run build`.');
+    await import(program);
+  });
 }
 
 export const hasJavaScript = () => existsSync(new URL('../out/package/node.js', import.meta.url));

@@ -3,4 +3,4 @@
 import { runProgram } from './first-use.mjs';
 
 const startsOrderer = [undefined, 'start'].includes(process.argv[2]);
-await runProgram('fabric/main.js', { usesAddons: startsOrderer, needsAddons: startsOrderer });
+runProgram('fabric/main.js', { usesAddons: startsOrderer, needsAddons: startsOrderer });

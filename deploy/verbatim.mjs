@@ -9,7 +9,7 @@ const startsOrderers =
   (command === 'network' && ['start', 'up'].includes(subcommand)) ||
   (command === 'fabric' && subcommand === 'network' && /^(up$|-)/.test(action));
 
-await runProgram('deploy/cli.js', {
+runProgram('deploy/cli.js', {
   usesAddons: startsOrderers || command === 'network',
   needsAddons: startsOrderers,
 });

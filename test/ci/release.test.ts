@@ -14,6 +14,7 @@ async function start(t: Test): Promise<Checkout> {
     '.ci/release.mjs',
     '.gitignore',
     'deploy/addons.mjs',
+    'deploy/requirements.mjs',
     'package.json',
     chart,
   ];

@@ -50,7 +50,7 @@ t.test('bundles: --version loads no command, and not the code that compiles', as
   t.match(stderr, '/out/bundles/commands/deploy-cli.js');
   t.notMatch(
     stderr,
-    /complete-package|node:(crypto|http|net)|\/bundles\/(?!commands\/(chunk-|deploy-cli))/,
+    /complete-package|node:(crypto|http|net)|\/bundles\/(?!commands\/(chunk-|deploy-cli|requirements))/,
   );
 });
 

@@ -6,7 +6,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { version } from '../../base/version.ts';
 import { listProjectFiles, makeCheckout } from '../ci/checkout.ts';
-import { readProjectFile, skipReason as toolsSkipReason } from '../support/programs.ts';
+import { skipReason as toolsSkipReason } from '../support/programs.ts';
 import { until } from '../support/until.ts';
 
 export const skipReason = (): string | false =>
@@ -14,7 +14,9 @@ export const skipReason = (): string | false =>
 
 const packageFile = `verbatim-bft-verbatim-${version}.tgz`;
 const chartFile = `verbatim-${version}.tgz`;
+const clientFile = `verbatim-bft-client-${version}.tgz`;
 const dependenciesFile = `verbatim-${version}.cdx.json`;
+const clientDependenciesFile = `verbatim-client-${version}.cdx.json`;
 /** The field `e_machine` of an ELF file. */
 const machines = { 'linux-x64': 62, 'linux-arm64': 183 };
 
@@ -36,8 +38,8 @@ async function killRelease(folder: string): Promise<void> {
   await exit;
 }
 
-/** Returns the path of the package. */
-export async function tryRelease(folder: string): Promise<string> {
+/** Returns the path of each package, and the dependencies that its list names, as `name@version`. */
+export async function tryRelease(folder: string) {
   const { run, write } = makeCheckout(folder, listProjectFiles());
   const outputOf = (command: string): string => {
     const { status, stdout, stderr } = run(command);
@@ -56,7 +58,8 @@ export async function tryRelease(folder: string): Promise<string> {
     chartFile,
     dependenciesFile,
     packageFile,
-    `verbatim-bft-client-${version}.tgz`,
+    clientFile,
+    clientDependenciesFile,
   ].sort();
   assert.deepEqual(readdirSync(release).sort(), ['SHA256SUMS', ...files]);
   assert.equal(existsSync(join(folder, '.release')), false);
@@ -74,16 +77,16 @@ export async function tryRelease(folder: string): Promise<string> {
       assert.equal(readFileSync(join(packed, `${addon}.node`)).readUInt16LE(18), machine, addon);
   }
 
-  const list = JSON.parse(readFileSync(join(release, dependenciesFile), 'utf8'));
-  assert.equal(list.bomFormat, 'CycloneDX');
-  assert.equal(list.metadata.component.version, version);
-  const listed = new Set(list.components.map(({ name }: { name: string }) => name));
-  const { dependencies, optionalDependencies } = JSON.parse(readProjectFile('package.json'));
-  const needed = Object.keys({ ...dependencies, ...optionalDependencies });
-  assert.deepEqual(
-    needed.filter((name) => !listed.has(name)),
-    [],
-  );
-  assert.equal(listed.has('tap'), false);
-  return join(release, packageFile);
+  const readList = (name: string): string[] => {
+    const text = readFileSync(join(release, name), 'utf8');
+    assert.doesNotMatch(text, /"distribution"|\.tgz/, `${name} names a registry`);
+    const list = JSON.parse(text);
+    assert.equal(list.bomFormat, 'CycloneDX');
+    assert.equal(list.metadata.component.version, version);
+    return list.components.map((each: Record<string, string>) => each['bom-ref']);
+  };
+  return {
+    main: { file: join(release, packageFile), listed: readList(dependenciesFile) },
+    client: { file: join(release, clientFile), listed: readList(clientDependenciesFile) },
+  };
 }

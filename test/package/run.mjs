@@ -3,16 +3,20 @@
  * lacks a program that a release needs, the package comes from `npm pack`.
  *
  * Each installation is in an empty folder, with an empty home and without install scripts; by an
- * ordinary user if this runs as root. The package file is tried with Node 20 to 26, which come
- * from npm, and the last commit is installed from its git URL. Words after the command choose steps.
+ * ordinary user if this runs as root. It must have exactly the dependencies that the release lists.
+ * The package file is tried with Node 20 to 26, which come from npm, and the last commit is installed
+ * from its git URL. Words after the command choose steps.
  */
-import { execFileSync, spawnSync } from 'node:child_process';
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import {
   chownSync,
   copyFileSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
 } from 'node:fs';
@@ -26,8 +30,6 @@ import { skipReason, tryRelease } from '../../out/test/package/release.js';
 const here = dirname(fileURLToPath(import.meta.url));
 const root = join(here, '../..');
 const folder = mkdtempSync(join(tmpdir(), 'verbatim-package-'));
-const npm = execFileSync('npm', ['root', '--global'], { encoding: 'utf8' }).trim();
-const npmProgram = join(npm, 'npm/bin/npm-cli.js');
 /** The user and group `nobody`. */
 const user = process.getuid() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 
@@ -48,22 +50,28 @@ function run(command, args, options) {
   );
 }
 
-/** The folder of the program `node` of this major version. */
+/** The major version of npm that comes with each of Node. */
+const npmOfNode = { 12: 6, 18: 10, 20: 10, 22: 10, 24: 11, 26: 11 };
+
+/** The folder with the programs `node` and `npm` of this major version of Node. */
 function installNode(major) {
-  const name = `node-linux-${process.arch}`;
   const prefix = join(folder, `node${major}`);
-  run('npm', ['install', '--silent', '--prefix', prefix, `${name}@${major}`]);
-  return join(prefix, 'node_modules', name, 'bin');
+  const packages = [`node-linux-${process.arch}@${major}`, `npm@${npmOfNode[major]}`];
+  if (!existsSync(prefix)) run('npm', ['install', '--silent', '--prefix', prefix, ...packages]);
+  return join(prefix, 'node_modules/.bin');
 }
 
-/** The program `esbuild`. */
-function installBundler() {
-  const prefix = join(folder, 'esbuild');
-  run('npm', ['install', '--silent', '--prefix', prefix, 'esbuild']);
-  return join(prefix, 'node_modules/.bin/esbuild');
+/** The packages below a folder, as `name@version`. */
+function listInstalled(parent) {
+  const manifests = /(^|\/)node_modules\/(@[^/]+\/)?[^/]+\/package\.json$/;
+  return readdirSync(parent, { recursive: true })
+    .filter((path) => manifests.test(path))
+    .map((path) => JSON.parse(readFileSync(join(parent, path), 'utf8')))
+    .map(({ name, version }) => `${name}@${version}`);
 }
 
-async function tryPackage(title, source, nodeFolder) {
+/** Installs a package in a new folder, and compares its dependencies with `listed`, unless there is no release. */
+async function install(title, major, { file, listed }, ...options) {
   const app = makeFolder(title, 'app');
   const home = makeFolder(title, 'home');
   const temporary = makeFolder(title, 'tmp');
@@ -73,7 +81,7 @@ async function tryPackage(title, source, nodeFolder) {
   );
   const env = {
     ...Object.fromEntries(inherited),
-    PATH: `${nodeFolder}:${process.env.PATH}`,
+    PATH: `${installNode(major)}:${process.env.PATH}`,
     HOME: home,
     TMPDIR: temporary,
     npm_config_ignore_scripts: 'true',
@@ -81,26 +89,26 @@ async function tryPackage(title, source, nodeFolder) {
     npm_config_cache: makeFolder('cache'),
     VERBATIM_BASE_PORT: String(await findFreeBasePort(4)),
   };
-  const use = (command, args, input = '') => run(command, args, { cwd: app, env, input, ...user });
-  const verbatim = (...args) =>
-    use('node', [npmProgram, 'exec', '--no', '--', 'verbatim', ...args]);
-  use('node', [npmProgram, 'install', source]);
+  const asUser = { cwd: app, env, encoding: 'utf8', ...user };
+  const { status, stderr } = spawnSync('npm', ['install', '--prefix=.', ...options, file], asUser);
+  assert.equal(status, 0, stderr);
+  assert.doesNotMatch(stderr, /engine/i);
+  const installed = listInstalled(app).filter((name) => !name.startsWith('@verbatim-bft/'));
+  if (listed) assert.deepEqual(new Set(installed), new Set(listed));
+  const use = (command, args, input = '') => run(command, args, { ...asUser, input });
+  return { app, home, env, asUser, use };
+}
+
+async function tryPackage(title, major, source) {
+  const { app, home, env, asUser, use } = await install(title, major, source);
+  const verbatim = (...args) => use('node_modules/.bin/verbatim', args);
 
   // Without addons that load, and without a compiler.
   const addons = join(app, 'node_modules/@verbatim-bft/verbatim/rdma-binding/build');
   if (existsSync(addons)) renameSync(addons, `${addons}.away`);
   env.CXX = 'none';
-  const rejected = spawnSync(
-    'node',
-    [npmProgram, 'exec', '--no', '--', 'verbatim', 'network', 'up'],
-    {
-      cwd: app,
-      env,
-      encoding: 'utf8',
-      ...user,
-    },
-  );
-  expect(rejected.stderr, 'apt-get install g++');
+  const rejected = spawnSync('node_modules/.bin/verbatim', ['network', 'up'], asUser);
+  assert.match(rejected.stderr, /^The addons .*, glibc [\d.]+\), .*apt-get install g\+\+.*\n$/);
   if (rejected.status !== 3 || existsSync(join(home, '.local'))) throw new Error('it continued');
   delete env.CXX;
   if (existsSync(`${addons}.away`)) renameSync(`${addons}.away`, addons);
@@ -131,7 +139,7 @@ async function tryPackage(title, source, nodeFolder) {
     // For a browser. Fails if the package needs Node there.
     const bundlerArgs = ['--bundle', '--platform=browser', '--format=esm'];
     const page = "import { Client } from '@verbatim-bft/verbatim'; new Client({ orderers: [] });";
-    expect(use(installBundler(), bundlerArgs, page), 'Client = class');
+    expect(use(join(root, 'node_modules/.bin/esbuild'), bundlerArgs, page), 'Client = class');
   } finally {
     verbatim('network', 'down');
   }
@@ -158,31 +166,77 @@ async function step(title, work) {
 
 try {
   chownSync(folder, user.uid ?? process.getuid(), user.gid ?? process.getgid());
-  let file;
+  let release;
   const lacking = skipReason();
   if (lacking) console.log(`skipped: npm run release, ${lacking}\n1 skipped`);
   await step('npm pack, in a release if possible', async () => {
     if (!lacking) {
-      file = await tryRelease(join(folder, 'checkout'));
+      release = await tryRelease(join(folder, 'checkout'));
       return;
     }
     process.stdout.write(run('node', ['deploy/setup.mjs', 'packaged'], { cwd: root }));
     const name = run('npm', ['pack', '--silent', '--pack-destination', folder], { cwd: root });
-    file = join(folder, name.trim().split('\n').at(-1));
+    release = { main: { file: join(folder, name.trim().split('\n').at(-1)) } };
   });
+  const packageOf = (name) => {
+    assert.ok(release, 'The step `npm pack` has made no package.');
+    return release[name];
+  };
   for (const major of [20, 22, 24, 26]) {
-    await step(`package file, Node ${major}`, async () => {
-      if (file === undefined) throw new Error('The step `npm pack` has made no package.');
-      await tryPackage(`file${major}`, file, installNode(major));
+    await step(`package file, Node ${major}`, () =>
+      tryPackage(`file${major}`, major, packageOf('main')),
+    );
+  }
+  for (const major of [20, 26]) {
+    await step(`global installation without a registry, Node ${major}`, async () => {
+      const flags = ['--global', '--offline', `--cache=${makeFolder(`cache${major}`)}`];
+      const { use } = await install(`global${major}`, major, packageOf('main'), ...flags);
+      expect(use('bin/verbatim', ['--version']), version);
+      expect(use('bin/orderer', ['version']), 'Version:');
+    });
+    if (!lacking)
+      await step(`client, Node ${major}`, async () => {
+        const { file, listed } = packageOf('client');
+        const isCompiledIn = (name) => name.startsWith('@noble/');
+        const source = { file, listed: listed.filter((name) => !isCompiledIn(name)) };
+        const { app, use } = await install(`client${major}`, major, source);
+        // esbuild names the source of each part in a comment.
+        const code = readFileSync(
+          join(app, 'node_modules/@verbatim-bft/client/browser.js'),
+          'utf8',
+        );
+        const compiledIn = code.match(/(?<=^\/\/ node_modules\/)(@[^/]+\/)?[^/]+/gm);
+        const names = listed.filter(isCompiledIn).map((name) => name.replace(/@[\d.]+$/, ''));
+        assert.deepEqual(new Set(compiledIn), new Set(names));
+        expect(use('node', ['-p', "require('@verbatim-bft/client').Client.name"]), 'Client');
+      });
+    await step(`git URL, Node ${major}`, async () => {
+      // git reads no repository of another user.
+      const clone = join(folder, `verbatim${major}.git`);
+      run('git', ['clone', '--quiet', '--bare', root, clone]);
+      if (user.uid) run('chown', ['-R', `${user.uid}:${user.gid}`, clone]);
+      const source = { file: `git+file://${clone}`, listed: release?.main.listed };
+      await (major === 20 ? tryPackage : install)(`git${major}`, major, source);
     });
   }
-  await step('git URL, Node 20', async () => {
-    // git reads no repository of another user.
-    const clone = join(folder, 'verbatim.git');
-    run('git', ['clone', '--quiet', '--bare', root, clone]);
-    if (user.uid) run('chown', ['-R', `${user.uid}:${user.gid}`, clone]);
-    await tryPackage('git', `git+file://${clone}`, installNode(20));
-  });
+  for (const major of [12, 18]) {
+    await step(`too old: Node ${major}`, () => {
+      const env = { ...process.env, PATH: `${installNode(major)}:${process.env.PATH}` };
+      const sentence = new RegExp(
+        `^Verbatim needs Node.js 20.19 or later, and this is ${major}.*\n$`,
+      );
+      for (const command of [
+        'deploy/bin/verbatim --version',
+        'deploy/bin/orderer version',
+        'node out/orderer/main.js --help',
+        'npm start --silent',
+      ])
+        assert.match(
+          spawnSync('sh', ['-c', command], { cwd: root, env }).stderr.toString(),
+          sentence,
+        );
+    });
+  }
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }
