@@ -1,5 +1,6 @@
 /** Requests to the orderer that served the page, with the user's token. */
 import type { ProblemJson } from '../api/formats/json-types.ts';
+import { attempt } from '../base/attempt.ts';
 import { readStored, writeStored } from './storage.ts';
 
 /** With a final slash. Each channel has its own. */
@@ -49,15 +50,13 @@ export async function getJson<T>(path: string, signal?: AbortSignal): Promise<T>
 }
 
 /** `next`: the block and the index at which the next page begins. */
-export type ListPage<T> = {
-  readonly items: readonly T[];
-  readonly next: { readonly from: string; readonly index: string } | undefined;
-};
-
-export async function getList<T>(path: string, signal: AbortSignal): Promise<ListPage<T>> {
+export async function getList<T>(path: string, signal: AbortSignal) {
   const { response, body } = await get(path, 'application/json', signal);
   const [, from, index] = /\?from=(\d+)&index=(\d+)/.exec(response.headers.get('link') ?? '') ?? [];
-  return { items: parseJson(body), next: from && index ? { from, index } : undefined };
+  return {
+    items: parseJson<readonly T[]>(body),
+    next: from && index ? { from, index } : undefined,
+  };
 }
 
 function parseJson<T>(bytes: Uint8Array): T {
@@ -119,13 +118,10 @@ async function send(path: string, accept: string, signal: AbortSignal | undefine
 }
 
 function readProblem(status: number, type: string, body: Uint8Array): RequestError {
-  try {
-    if (type.startsWith('application/problem+json'))
-      return new RequestError(JSON.parse(new TextDecoder().decode(body)));
-  } catch {
-    // It is reported like the page of a proxy.
-  }
-  return unreachableError(`A proxy responded with status ${status}.`);
+  const isProblem = type.startsWith('application/problem+json');
+  // A damaged problem is reported like the page of a proxy.
+  const problem = isProblem ? attempt(() => new RequestError(parseJson(body))) : undefined;
+  return problem ?? unreachableError(`A proxy responded with status ${status}.`);
 }
 
 function unreachableError(detail: string): RequestError {

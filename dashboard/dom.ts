@@ -73,9 +73,9 @@ export function onSubmitted(handle: (text: string, field: HTMLInputElement) => v
   };
 }
 
-/** Lets the user save bytes as a file. A plain link could not send the token. */
-export function saveFile(name: string, bytes: Uint8Array): void {
-  const blob = new Blob([Uint8Array.from(bytes)], { type: 'application/octet-stream' });
+/** Lets the user save bytes or text as a file. A plain link could not send the token. */
+export function saveFile(name: string, content: Uint8Array | string): void {
+  const blob = new Blob([content.slice()], { type: 'application/octet-stream' });
   const anchor = document.createElement('a');
   anchor.href = URL.createObjectURL(blob);
   anchor.download = name;

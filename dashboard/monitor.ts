@@ -11,7 +11,7 @@ import type {
 } from '../api/formats/json-types.ts';
 import type { Tone } from '../api/pages/layout.ts';
 import { getJson } from './api.ts';
-import { assessOrdering, isChangingView, type Ordering } from './ordering.ts';
+import { assessOrdering, isChangingView, isInView, type Ordering } from './ordering.ts';
 
 export type Status = {
   readonly chain: ChainJson;
@@ -82,8 +82,6 @@ export class Monitor {
     this.status = { chain, cluster, ordering };
   }
 }
-
-const isInView = ({ role }: ClusterJson): boolean => role === 'primary' || role === 'backup';
 
 type Finding = Omit<Change, 'timeMs'>;
 

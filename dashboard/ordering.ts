@@ -23,9 +23,12 @@ const list = new Intl.ListFormat('en-GB');
 const namesOf = (members: readonly MemberJson[]): string =>
   `orderer${members.length === 1 ? '' : 's'} ${list.format(members.map(({ id }) => `${id}`))}`;
 
+export const isInView = ({ role }: ClusterJson | MemberJson): boolean =>
+  role === 'primary' || role === 'backup';
+
 /** True if no quorum works in a view. An orderer that asks for a view change alone stops nothing. */
 export function isChangingView({ members, quorum }: ClusterJson): boolean {
-  return members.filter(({ role }) => role === 'primary' || role === 'backup').length < quorum;
+  return members.filter(isInView).length < quorum;
 }
 
 /**
@@ -60,7 +63,7 @@ export function assessOrdering(
   if (n - recovering.length < quorum) {
     return stopped(
       `Too many orderers may have lost votes, as after a restore or a move: ${namesOf(recovering)}. They cannot form a quorum again by themselves.`,
-      `Start all orderers. Then an administrator continues the chain with \`${restartCommand}\`.`,
+      `Start all orderers. Then an administrator makes a chain restart with \`${restartCommand}\`.`,
     );
   }
   if (voting < quorum) {

@@ -48,6 +48,8 @@ function isGeneralError(error: unknown): error is RequestError {
   );
 }
 
+export const loadingNote = h('p.placeholder', 'Loading …');
+
 /** A value from the orderer, or the reason why it is missing. */
 export class Loaded<T> {
   value: T | undefined;
@@ -87,9 +89,7 @@ export class Loaded<T> {
   }
 
   drawMissing(status: Status): Child {
-    return this.error === undefined
-      ? h('p.placeholder', 'Loading …')
-      : drawError(this.error, status);
+    return this.error === undefined ? loadingNote : drawError(this.error, status);
   }
 }
 

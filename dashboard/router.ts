@@ -12,9 +12,7 @@ import { createOverviewPage } from './pages/overview.ts';
 import { createSearchPage } from './pages/search.ts';
 import { createTransactionPage } from './pages/transaction.ts';
 
-export type Place = { readonly path: string; readonly query: URLSearchParams };
-
-export function readPlace(): Place {
+export function readPlace() {
   const [path = '', query = ''] = location.hash.replace(/^#\/?/, '').split('?', 2);
   return { path, query: new URLSearchParams(query) };
 }

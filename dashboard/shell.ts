@@ -16,10 +16,10 @@ import { onSubmitted } from './dom.ts';
 import { formatClock } from './format.ts';
 import type { Monitor, Status } from './monitor.ts';
 import type { Ordering } from './ordering.ts';
-import { drawError, noChannelCodes, type Page, signInCodes } from './page.ts';
+import { drawError, loadingNote, noChannelCodes, type Page, signInCodes } from './page.ts';
 import { drawChannels } from './pages/channels.ts';
 import { searchUrl } from './pages/search.ts';
-import { findWarnings } from './parts/host.ts';
+import { drawWarnings } from './parts/host.ts';
 
 export type Shell = {
   readonly page: Page;
@@ -32,9 +32,7 @@ export type Shell = {
   readonly onToken: (token: string | undefined) => void;
 };
 
-type Content = { readonly title: string; readonly aside?: Child; readonly content: Child };
-
-export function drawShell(shell: Shell): { readonly title: string; readonly body: Child } {
+export function drawShell(shell: Shell) {
   const { page, path, monitor } = shell;
   const { title, aside, content } = drawContent(shell);
   const { chain, cluster } = monitor.status ?? {};
@@ -48,7 +46,7 @@ export function drawShell(shell: Shell): { readonly title: string; readonly body
   return { title: makeVisible(`${title} · Verbatim`), body };
 }
 
-function drawContent({ page, monitor, failure, isPaused, onToken }: Shell): Content {
+function drawContent({ page, monitor, failure, isPaused, onToken }: Shell) {
   if (hasCode(failure, ...signInCodes)) {
     return { title: 'Sign in', content: drawSignIn(failure, onToken) };
   }
@@ -57,10 +55,8 @@ function drawContent({ page, monitor, failure, isPaused, onToken }: Shell): Cont
   }
   try {
     const title = page.getTitle();
-    if (monitor.status === undefined) {
-      const waiting = failure === undefined && h('p.placeholder', 'Loading …');
-      return { title, content: waiting };
-    }
+    if (monitor.status === undefined)
+      return { title, content: failure === undefined && loadingNote };
     const isOutdated = isPaused || failure !== undefined;
     const status: Status = isOutdated
       ? { ...monitor.status, ordering: { kind: 'unknown' } }
@@ -170,8 +166,7 @@ function drawNotices(page: Page, monitor: Monitor, failure: unknown): Child {
     status?.chain?.catchingUp === true &&
       status.ordering.kind !== 'stopped' &&
       notice('warning', 'This orderer is catching up.', 'Other orderers have newer blocks.'),
-    status &&
-      findWarnings(status.cluster).map(({ tone, title, text }) => notice(tone, title, prose(text))),
+    status && drawWarnings(status.cluster),
   ];
 }
 

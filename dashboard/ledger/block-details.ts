@@ -3,7 +3,7 @@
  * it contains. Nothing is verified here; `verify.ts` derives the same from verified blocks.
  */
 
-import type { CreatorJson, HeaderJson } from '../../api/formats/json-types.ts';
+import type { HeaderJson } from '../../api/formats/json-types.ts';
 import { fromBase64, toHex } from '../../base/text.ts';
 import { type ConfigSource, readLastConfig } from '../../client/light/configs.ts';
 import { parseBlock } from '../../ledger/block.ts';
@@ -20,20 +20,7 @@ import { describeIdentity } from './decode-transaction.ts';
 
 export type Signer = { readonly name: string; readonly mspId: string; readonly hasSigned: boolean };
 
-export type ConfigDetails = Pick<ChannelConfig, 'channel' | 'sequence' | 'settings'> & {
-  /** Undefined unless the channel has Fabric's rules. */
-  readonly fabric: { readonly mspIds: readonly string[]; readonly consensus: string } | undefined;
-  readonly consenters: readonly {
-    readonly id: number;
-    readonly address: string;
-    readonly mspId: string;
-    readonly algorithm: string;
-    /** The key of its trusted counter, in hex. */
-    readonly counterKey: string | undefined;
-  }[];
-  readonly writers: readonly CreatorJson[];
-  readonly administrators: readonly CreatorJson[];
-};
+export type ConfigDetails = ReturnType<typeof describeConfig>;
 
 export type BlockDetails = {
   /** Empty for block 0. */
@@ -119,13 +106,14 @@ export function describeBlock(
   };
 }
 
-function describeConfig(config: ChannelConfig): ConfigDetails {
+function describeConfig(config: ChannelConfig) {
   const { channel, sequence, settings, fabricConfig } = config;
   const fabric = fabricConfig && fabricConfigInUse(portableCrypto, channel, fabricConfig);
   return {
     channel,
     sequence,
     settings,
+    /** Undefined unless the channel has Fabric's rules. */
     fabric: fabric && {
       mspIds: [...new Set(fabric.msps.msps.map(({ id }) => id))],
       consensus: `${fabric.consensus.type}, ${fabric.consensus.state}`,
@@ -135,6 +123,7 @@ function describeConfig(config: ChannelConfig): ConfigDetails {
       address: `${host}:${port}`,
       mspId,
       algorithm: key.algorithm,
+      /** The key of its trusted counter. */
       counterKey: counter && toHex(counter.key),
     })),
     writers: config.writers.map(describeIdentity),

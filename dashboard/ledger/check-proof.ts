@@ -10,21 +10,14 @@ import { getBytes } from '../api.ts';
 import type { ShownTransaction } from './inclusion.ts';
 import { describeDoubt, readNewestConfig, type Trust } from './trusted-configs.ts';
 
-export type CheckedProof = {
-  readonly proof: string;
-  readonly policy: string;
-  readonly cosignerCount: number;
-  readonly consenterCount: number;
-  /** Why the policy may be another than that of the channel. */
-  readonly doubt: string | undefined;
-};
+export type CheckedProof = Awaited<ReturnType<typeof checkProof>>;
 
 /** Throws an Error with the first fault. */
 export async function checkProof(
   { id, place, envelope }: ShownTransaction,
   trust: Trust,
   signal: AbortSignal,
-): Promise<CheckedProof> {
+) {
   const proof = fromUtf8(await getBytes(`v1/transactions/${id}/proof`, signal, 'text/plain'));
   // The page offers this text for download, so the orderer must not add words to it.
   parseCheckpoint(parseProof(proof).checkpoint);
@@ -36,12 +29,12 @@ export async function checkProof(
   const isAtPlace = `${verdict.block}` === place.number && verdict.index === place.index;
   if (verdict.id !== id || !isAtPlace || !equalBytes(verdict.envelope, envelope))
     throw new Rejection('forged', 'the proof is not that of the transaction on this page');
-  const cosignerCount = verdict.checkpoint.cosigners.length;
   return {
     proof,
     policy,
-    cosignerCount,
+    cosignerCount: verdict.checkpoint.cosigners.length,
     consenterCount: config.consenters.length,
+    /** Why the policy may be another than that of the channel. */
     doubt: describeDoubt(config),
   };
 }

@@ -1,27 +1,10 @@
 /** Reads what a transaction of Fabric's type ENDORSER_TRANSACTION does: peer.Transaction. */
 
-import { type Creator, describeCreator } from '../../ledger/creator.ts';
+import { describeCreator } from '../../ledger/creator.ts';
 import { portableCrypto } from '../../ledger/crypto/portable.ts';
 import { type Fields, readMessage } from '../../ledger/protobuf-messages.ts';
 
-export type KeyAccess = {
-  readonly namespace: string;
-  readonly key: string;
-  readonly kind: 'read' | 'write' | 'delete';
-  /** The value of a write; for a read, the block and index of the version that was read. */
-  readonly value: Uint8Array | string;
-};
-
-export type ChaincodeAction = {
-  readonly chaincode: string;
-  /** The first one is the function, by convention. */
-  readonly inputs: readonly Uint8Array[];
-  readonly status: number;
-  readonly result: Uint8Array;
-  readonly event: string;
-  readonly endorsers: readonly Creator[];
-  readonly keys: readonly KeyAccess[];
-};
+export type ChaincodeAction = ReturnType<typeof readAction>;
 
 /** Empty if the data is something else: orderers do not check it. */
 export function readChaincodeActions(data: Uint8Array): ChaincodeAction[] {
@@ -31,12 +14,13 @@ export function readChaincodeActions(data: Uint8Array): ChaincodeAction[] {
     .filter(({ chaincode }) => chaincode !== '');
 }
 
-function readAction(payload: Fields<'ChaincodeActionPayload'>): ChaincodeAction {
+function readAction(payload: Fields<'ChaincodeActionPayload'>) {
   const { chaincodeSpec } = payload.chaincodeProposalPayload.input;
   const { proposalResponsePayload, endorsements } = payload.action;
   const { results, events, response, chaincodeId } = proposalResponsePayload.extension;
   return {
     chaincode: chaincodeSpec.chaincodeId.name || chaincodeId.name,
+    /** The first one is the function, by convention. */
     inputs: chaincodeSpec.input.args,
     status: response.status,
     result: response.payload,
@@ -46,13 +30,13 @@ function readAction(payload: Fields<'ChaincodeActionPayload'>): ChaincodeAction 
   };
 }
 
-/** Without range queries and private data. */
-function readKeys({ namespace, rwset }: Fields<'NsReadWriteSet'>): KeyAccess[] {
-  const reads = rwset.reads.map(({ key, version: [version] }): KeyAccess => {
+/** Without range queries and private data. The value of a read is a text, which names the version that was read. */
+function readKeys({ namespace, rwset }: Fields<'NsReadWriteSet'>) {
+  const reads = rwset.reads.map(({ key, version: [version] }) => {
     const value = version ? `of block ${version.blockNum}, index ${version.txNum}` : 'absent';
     return { namespace, key, kind: 'read', value };
   });
-  const writes = rwset.writes.map(({ key, isDelete, value }): KeyAccess => {
+  const writes = rwset.writes.map(({ key, isDelete, value }) => {
     const kind = isDelete === 0 ? 'write' : 'delete';
     return { namespace, key, kind, value };
   });

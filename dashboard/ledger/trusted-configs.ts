@@ -1,4 +1,4 @@
-/** Verifies the configs of this orderer from what the user trusts: a genesis hash, or the text of an anchor. */
+/** Verifies the configs of this orderer from what the user trusts: a genesis hash, or the text of a trust anchor. */
 
 import type { ChainJson } from '../../api/formats/json-types.ts';
 import { toHex } from '../../base/text.ts';
@@ -60,11 +60,11 @@ export async function readNewestConfig(trust: Trust, signal: AbortSignal) {
   if (!isBlockNumber(lastConfigBlock))
     throw new Rejection('unproven', 'the orderer names no config block');
   if (Number(lastConfigBlock) < root.block)
-    throw new Rejection('unproven', `this orderer lacks block ${root.block} of the anchor`);
+    throw new Rejection('unproven', `this orderer lacks block ${root.block} of the trust anchor`);
   return readConfig(root, Number(lastConfigBlock), signal);
 }
 
-/** Only other orderers could confirm a restart. */
+/** Only other orderers could confirm a chain restart. */
 export const describeDoubt = (config: Restarted): string | undefined =>
   config.restarts &&
   `${describeRestarts(config).join(' ')} No other orderer was asked whether it took place.`;

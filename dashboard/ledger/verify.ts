@@ -1,6 +1,6 @@
 /**
  * Verifies what a page shows, step by step, with the code that audits chains and receipts. Only the
- * genesis hash or an anchor is trusted. Each value on the page is compared with one derived from verified bytes.
+ * genesis hash or a trust anchor is trusted. Each value on the page is compared with one derived from verified bytes.
  */
 
 import type { BlockJson, HeaderJson } from '../../api/formats/json-types.ts';
@@ -132,7 +132,7 @@ async function followLinks(anchor: Anchor, { header }: Block, signal: AbortSigna
 function describeRoot({ config }: Anchor, { isPasted }: Trust): StepResult {
   if (config.block > 0)
     return passed(
-      `You pasted the anchor ${anchorId(config)}, of block ${formatCount(config.block)}.`,
+      `You pasted the trust anchor ${anchorId(config)}, of block ${formatCount(config.block)}.`,
     );
   const hash = toHex(config.hash);
   return isPasted

@@ -16,6 +16,8 @@ import { createVerification } from '../parts/verification.ts';
 
 const pageLength = 20;
 
+const blockPath = (name: string) => `v1/blocks/${name}?transactions=none`;
+
 /** `name`: a number, a hash, a time, `latest` or `oldest`. */
 export function createBlockPage(name: string, context: PageContext): Page {
   const { signal, redraw, getNumber } = context;
@@ -23,16 +25,13 @@ export function createBlockPage(name: string, context: PageContext): Page {
   const rows = new Loaded<ShownRows>();
   const details = new Loaded<BlockDetails>();
   const verification = createVerification(context);
-  const blockPath = (block: string) => `v1/blocks/${block}?transactions=none`;
   const getFrom = () =>
     Math.min(getNumber('from') ?? 0, Math.max(0, (block.value?.count ?? 1) - 1));
   const rowsPath = (number: string) =>
     `v1/blocks/${number}/transactions?from=${getFrom()}&limit=${pageLength}`;
 
   async function refresh(status: Status): Promise<void> {
-    await block.update(name, status, async () =>
-      checkNumbers(await getJson(blockPath(name), signal)),
-    );
+    await block.update(name, status, () => getBlock(name, signal));
     const json = block.value;
     if (json === undefined) return;
     // The URL must name the same block later.
@@ -112,8 +111,9 @@ export function createBlockPage(name: string, context: PageContext): Page {
   };
 }
 
-/** These become parts of URLs. */
-export function checkNumbers(json: BlockJson): BlockJson {
+/** Checks the numbers, because they become parts of URLs. */
+export async function getBlock(name: string, signal: AbortSignal): Promise<BlockJson> {
+  const json = await getJson<BlockJson>(blockPath(name), signal);
   if (isBlockNumber(json.number) && isBlockNumber(json.certificate.lastConfig)) return json;
   throw new Error('The orderer responded with an invalid block number.');
 }

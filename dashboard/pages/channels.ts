@@ -4,7 +4,7 @@ import { badge, type Column, card, table } from '../../api/pages/layout.ts';
 import { type Child, h, link, prose } from '../../api/pages/markup.ts';
 import { curlLine, ordererUrl } from '../api.ts';
 import { formatCount } from '../format.ts';
-import { emptyState, type Page, type PageContext } from '../page.ts';
+import { emptyState, loadingNote, type Page, type PageContext } from '../page.ts';
 
 export function createChannelsPage({ monitor }: PageContext): Page {
   return {
@@ -16,7 +16,7 @@ export function createChannelsPage({ monitor }: PageContext): Page {
 }
 
 export function drawChannels(channels: readonly ChannelJson[] | undefined): Child {
-  if (channels === undefined) return h('p.placeholder', 'Loading …');
+  if (channels === undefined) return loadingNote;
   if (channels.length === 0) return h('div.card', emptyState('This orderer has joined no channel'));
   return card('Choose a channel', undefined, table('Channels', columns, channels));
 }

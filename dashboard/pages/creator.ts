@@ -2,7 +2,7 @@
 import type { ListedTransactionJson } from '../../api/formats/json-types.ts';
 import { type Column, card, facts, table } from '../../api/pages/layout.ts';
 import { type Child, h, link } from '../../api/pages/markup.ts';
-import { curlLine, getList, type ListPage } from '../api.ts';
+import { curlLine, getList } from '../api.ts';
 import { formatSize, formatTime, isDigest, shorten } from '../format.ts';
 import type { Status } from '../monitor.ts';
 import { emptyState, Loaded, type Page, type PageContext } from '../page.ts';
@@ -11,9 +11,11 @@ import { blockLink, creatorUrl, drawIdentity } from '../parts/values.ts';
 
 const pageLength = 20;
 
+type ListPage = Awaited<ReturnType<typeof getList<ListedTransactionJson>>>;
+
 /** `name`: a fingerprint or an MSP id. */
 export function createCreatorPage(name: string, { signal, getNumber }: PageContext): Page {
-  const rows = new Loaded<ListPage<ListedTransactionJson>>();
+  const rows = new Loaded<ListPage>();
   const getPath = () => {
     const start = `from=${getNumber('from') ?? 'oldest'}&index=${getNumber('index') ?? 0}`;
     return `v1/transactions?creator=${encodeURIComponent(name)}&${start}&limit=${pageLength}`;
@@ -26,7 +28,7 @@ export function createCreatorPage(name: string, { signal, getNumber }: PageConte
       ['First', getNumber('from') !== undefined && creatorUrl(name)],
       ['Next', next !== undefined && `${creatorUrl(name)}?from=${next.from}&index=${next.index}`],
     );
-    const drawRows = ({ items }: ListPage<ListedTransactionJson>) =>
+    const drawRows = ({ items }: ListPage) =>
       items.length > 0
         ? table('Transactions', columns, items)
         : emptyState(
@@ -50,7 +52,7 @@ export function createCreatorPage(name: string, { signal, getNumber }: PageConte
 const columns: readonly Column<ListedTransactionJson>[] = [
   ['Block', ({ block }) => block && blockLink(block.number)],
   ['Id', ({ id }) => link(`#/transactions/${id}`, h('code', shorten(id)))],
-  ['Ordered', ({ block }) => (block?.time ? formatTime(block.time) : '–'), '.wide'],
+  ['Ordered', ({ block }) => (block?.time ? h('time', formatTime(block.time)) : '–'), '.wide'],
   ['Creator', ({ creator }) => drawIdentity(creator), '.wide'],
   ['Size', ({ size }) => formatSize(size), '.number'],
 ];

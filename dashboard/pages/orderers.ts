@@ -125,7 +125,7 @@ function drawChanges(changes: readonly Change[]): Child {
 function drawEvidence(items: readonly Evidence[], governance: Governance | undefined): Child {
   if (items.length === 0)
     return h('p.note', 'No orderer is known to have signed contradictory messages.');
-  const onclick = () => saveFile('evidence.json', new TextEncoder().encode(JSON.stringify(items)));
+  const onclick = () => saveFile('evidence.json', JSON.stringify(items));
   const ownerOf = (consenter: number, configBlock: string): string => {
     const name = governance?.findMember(consenter, Number(configBlock));
     return name === undefined ? '' : ` of the member ${name}`;
@@ -167,16 +167,12 @@ const drawMembers = ({ members, quorum }: Governance): Child =>
 
 const historyColumns: readonly Column<Governance['history'][number]>[] = [
   ['Block', ({ block }) => link(`#/blocks/${block}`, formatCount(block))],
+  ['Change', ({ summary, changes }) => [summary, changes.map((line) => h('p.note', line))]],
   [
-    'Change',
-    ({ summary, changes }) =>
-      h(
-        'div.sentences',
-        summary,
-        changes.map((line) => h('p.note', line)),
-      ),
+    'Date',
+    ({ timeMs }) => timeMs > 0 && h('time', new Date(timeMs).toJSON()?.slice(0, 10)),
+    '.wide',
   ],
-  ['Date', ({ timeMs }) => timeMs > 0 && new Date(timeMs).toJSON()?.slice(0, 10), '.wide'],
 ];
 
 /** The changes of the config, with who approved each. */

@@ -1,6 +1,6 @@
 /** One transaction: its status and place, and what its envelope contains. */
 
-import type { BlockJson, TransactionJson } from '../../api/formats/json-types.ts';
+import type { TransactionJson } from '../../api/formats/json-types.ts';
 import { badge, button, card, copyable, facts } from '../../api/pages/layout.ts';
 import { type Child, element, h, link, prose } from '../../api/pages/markup.ts';
 import { messageOf } from '../../base/attempt.ts';
@@ -17,7 +17,7 @@ import { createPayloadView, drawBytes, drawChaincodeActions } from '../parts/pay
 import { createProofCard } from '../parts/proof.ts';
 import { blockLink, creatorUrl, drawTime } from '../parts/values.ts';
 import { createVerification } from '../parts/verification.ts';
-import { checkNumbers } from './block.ts';
+import { getBlock } from './block.ts';
 
 /** What exists once the transaction is certified. */
 type Contents = {
@@ -39,7 +39,7 @@ export function createTransactionPage(id: string, context: PageContext): Page {
   const transaction = new Loaded<TransactionJson>();
   const contents = new Loaded<Contents>();
   const verification = createVerification(context);
-  const proof = createProofCard(`${stem}.tlog-proof`, verification, context);
+  const drawProof = createProofCard(`${stem}.tlog-proof`, verification, context);
   let attempt = 0;
   let downloadError: unknown;
 
@@ -55,9 +55,7 @@ export function createTransactionPage(id: string, context: PageContext): Page {
   async function loadContents({ block: place }: TransactionJson): Promise<Contents> {
     if (place === undefined || !isBlockNumber(place.number))
       throw new Error('The orderer names no block.');
-    const block = checkNumbers(
-      await getJson<BlockJson>(`v1/blocks/${place.number}?transactions=none`, signal),
-    );
+    const block = await getBlock(place.number, signal);
     const envelope = await getBytes(path, signal);
     const { decodeTransaction, readBlockDetails } = await loadLedger();
     const decoded = decodeTransaction(envelope);
@@ -125,7 +123,7 @@ export function createTransactionPage(id: string, context: PageContext): Page {
         'div.stack',
         contents.value && [
           verification.draw(contents.value.shown, status),
-          status.cluster.proofs === true && proof.draw(contents.value.shown.transaction!, status),
+          status.cluster.proofs === true && drawProof(contents.value.shown.transaction!, status),
           drawReceipt(),
         ],
       ),

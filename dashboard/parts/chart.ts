@@ -4,7 +4,7 @@ import { formatClock, formatSeconds } from '../format.ts';
 
 export type Series = {
   readonly name: string;
-  /** One for each time of the chart; null interrupts the line. */
+  /** One for each time of the timeline; null interrupts the line. */
   readonly values: readonly (number | null)[];
 };
 
@@ -13,8 +13,6 @@ export type Chart = {
   /** The large figure above the chart, and the words after it. */
   readonly figure: string;
   readonly caption: string;
-  /** In seconds since 1970, ascending. */
-  readonly times: readonly number[];
   readonly series: readonly Series[];
   readonly format: (value: number) => string;
   /** True for a counter: the axis then begins near the lowest value, and not at 0. */
@@ -23,6 +21,8 @@ export type Chart = {
 
 /** What all charts of a page share. */
 export type Timeline = {
+  /** In seconds since 1970, ascending. */
+  readonly times: readonly number[];
   readonly end: number;
   readonly seconds: number;
   /** Times at which a view began. */
@@ -37,8 +37,8 @@ const plotHeight = 100;
 const gapSecondsMax = 3;
 
 export function drawChart(chart: Chart, timeline: Timeline): Child {
-  const { title, times, series, format } = chart;
-  const { end, seconds, marks, pointed, onPoint } = timeline;
+  const { title, series, format } = chart;
+  const { times, end, seconds, marks, pointed, onPoint } = timeline;
   const [low, high] = findRange(chart);
   const x = (time: number) => time - end + seconds;
   const y = (value: number) => (plotHeight * (1 - (value - low) / (high - low))).toFixed(1);
@@ -83,7 +83,7 @@ export function drawChart(chart: Chart, timeline: Timeline): Child {
   return h(
     'section.card.chart',
     h('div.card-head', h('h2', title), series.length > 1 && drawLegend(series)),
-    drawFigure(chart, pointed),
+    drawFigure(chart, timeline),
     h(
       'div.axes',
       plot,
@@ -104,8 +104,8 @@ function drawLegend(series: readonly Series[]): Child {
 
 /** The current figure, or the values at the time under the pointer. */
 function drawFigure(
-  { figure, caption, times, series, format }: Chart,
-  pointed: number | undefined,
+  { figure, caption, series, format }: Chart,
+  { times, pointed }: Timeline,
 ): Child {
   if (pointed === undefined) return h('p.figure', h('strong', figure), ' ', h('span', caption));
   const [first, ...others] = series.map(({ name, values }) => {

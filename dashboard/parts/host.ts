@@ -1,7 +1,7 @@
 /** What the orderer reports of its own machine: disk space, its certificate, and rejected files. */
 import type { ClusterJson, WarningJson } from '../../api/formats/json-types.ts';
-import { card, facts, type Tone } from '../../api/pages/layout.ts';
-import { type Child, h } from '../../api/pages/markup.ts';
+import { card, facts, notice } from '../../api/pages/layout.ts';
+import { type Child, h, prose } from '../../api/pages/markup.ts';
 import { formatSize, plural } from '../format.ts';
 
 /** The limits of the alerts in `deploy/monitoring/alerts.yaml`. */
@@ -36,8 +36,6 @@ export function drawHost({ self, disk, certificateExpires }: ClusterJson): Child
   );
 }
 
-export type Warning = { readonly tone: Tone; readonly title: string; readonly text: string };
-
 const warningTitles: Readonly<Record<WarningJson['code'], string>> = {
   'file-rejected': 'A file was rejected',
   'certificate-invalid': 'The certificate is not valid',
@@ -47,28 +45,28 @@ const warningTitles: Readonly<Record<WarningJson['code'], string>> = {
   'memory-limit': 'The memory may not suffice',
 };
 
-export function findWarnings({ disk, certificateExpires, warnings }: ClusterJson): Warning[] {
+export function drawWarnings({ disk, certificateExpires, warnings }: ClusterJson): Child {
   // A faulty orderer may respond with any JSON.
   const reported = Array.isArray(warnings) ? (warnings as readonly WarningJson[]) : [];
-  const found = reported.map(
-    (warning): Warning => ({
-      tone: 'warning',
-      title: `${warningTitles[warning?.code] ?? 'Warning'}: ${warning?.subject}.`,
-      text: `${warning?.detail}`,
-    }),
-  );
-  if (disk && Number(disk.freeBytes) < freeBytesMin) {
-    const text = 'The orderer cannot store blocks on a full disk. Enlarge it, or allow pruning.';
-    found.push({ tone: 'bad', title: 'The disk has less than 1 GB free.', text });
-  }
   // An orderer of version 0.4 reports only the date.
   const isAnnounced = reported.some((warning) => warning?.code === 'certificate-expiry');
-  if (!isAnnounced && certificateExpires && daysUntil(certificateExpires) < certificateDaysMin) {
-    found.push({
-      tone: daysUntil(certificateExpires) < 1 ? 'bad' : 'warning',
-      title: `The TLS certificate ${describeExpiry(certificateExpires)}.`,
-      text: 'Replace its files with renewed ones.',
-    });
-  }
-  return found;
+  const days = certificateExpires && !isAnnounced ? daysUntil(certificateExpires) : Infinity;
+  return [
+    reported.map((warning) => {
+      const title = `${warningTitles[warning?.code] ?? 'Warning'}: ${warning?.subject}.`;
+      return notice('warning', title, prose(`${warning?.detail}`));
+    }),
+    Number(disk?.freeBytes) < freeBytesMin &&
+      notice(
+        'bad',
+        'The disk has less than 1 GB free.',
+        'The orderer cannot store blocks on a full disk. Enlarge it, or allow pruning.',
+      ),
+    days < certificateDaysMin &&
+      notice(
+        days < 1 ? 'bad' : 'warning',
+        `The TLS certificate ${describeExpiry(certificateExpires!)}.`,
+        'Replace its files with renewed ones.',
+      ),
+  ];
 }

@@ -15,14 +15,18 @@ import type { PageContext } from '../page.ts';
 import { PasteError } from '../steps.ts';
 import { invalidTrustText, type Verification } from './verification.ts';
 
-type Outcome =
-  | (CheckedProof & { readonly isTrusted: boolean })
-  | { readonly error: unknown; readonly reason?: Reason | undefined };
-
-/** The proof is not at fault. Right after a change of members, an orderer still signs under the previous config. */
+/** The proof is not at fault. Right after a change of the orderers, an orderer still signs under the previous config. */
 const passingReasons: readonly (Reason | undefined)[] = ['other-members', 'incomplete'];
 
-const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
+function drawFailure(error: unknown): Child {
+  const { reason } = error as { reason?: Reason };
+  const text = `${messageOf(error)}${reason ? ` (${reason})` : ''}`;
+  if (error instanceof RequestError) return notice('warning', 'No proof.', text);
+  if (error instanceof PasteError) return notice('warning', 'Not checked.', text);
+  return passingReasons.includes(reason)
+    ? notice('warning', 'The proof does not fit the present policy. Check it again.', text)
+    : notice('bad', 'The proof is invalid.', text);
+}
 
 export function createProofCard(
   fileName: string,
@@ -30,7 +34,7 @@ export function createProofCard(
   { signal, redraw }: PageContext,
 ) {
   /** It holds only while the field for the genesis hash has the same text. */
-  let checked: { readonly typed: string; readonly outcome: Outcome } | undefined;
+  let checked: { readonly typed: string; readonly outcome: Child } | undefined;
 
   async function check(transaction: ShownTransaction, status: Status): Promise<void> {
     const [typed, trust] = [verification.readTyped(), verification.takeTrust(status)];
@@ -38,25 +42,16 @@ export function createProofCard(
       if (trust === undefined) throw new PasteError(invalidTrustText);
       const { checkProof } = await loadLedger();
       const proof = await checkProof(transaction, trust, signal);
-      checked = { typed, outcome: { ...proof, isTrusted: trust.isPasted } };
+      checked = { typed, outcome: drawProof(proof, trust.isPasted) };
     } catch (error) {
-      checked = { typed, outcome: { error, reason: (error as { reason?: Reason }).reason } };
+      checked = { typed, outcome: drawFailure(error) };
     }
     redraw();
   }
 
-  function drawOutcome(result: Outcome): Child {
-    if ('error' in result) {
-      const { error, reason } = result;
-      const text = `${messageOf(error)}${reason ? ` (${reason})` : ''}`;
-      if (error instanceof RequestError) return notice('warning', 'No proof.', text);
-      if (error instanceof PasteError) return notice('warning', 'Not checked.', text);
-      return passingReasons.includes(reason)
-        ? notice('warning', 'The proof does not fit the present policy. Check it again.', text)
-        : notice('bad', 'The proof is invalid.', text);
-    }
-    const { proof, policy, cosignerCount, consenterCount, isTrusted } = result;
-    const signed = `${cosignerCount} of ${consenterCount} orderers have cosigned its checkpoint.`;
+  function drawProof(result: CheckedProof, isTrusted: boolean): Child {
+    const { proof, policy, cosignerCount, consenterCount } = result;
+    const signed = `${cosignerCount} of ${consenterCount} orderers have cosigned its log checkpoint.`;
     const doubt = isTrusted
       ? result.doubt
       : 'No genesis hash was pasted above, so the orderer could have made up the keys.';
@@ -70,15 +65,15 @@ export function createProofCard(
         : notice('warning', 'The proof is consistent, but not proven.', `${signed} ${doubt}`),
       h(
         'div.actions',
-        button(`Download proof, ${formatSize(encode(proof).length)}`, () =>
-          saveFile(fileName, encode(proof)),
+        button(`Download proof, ${formatSize(new Blob([proof]).size)}`, () =>
+          saveFile(fileName, proof),
         ),
-        button('Download policy', () => saveFile('policy', encode(policy))),
+        button('Download policy', () => saveFile('policy', policy)),
       ),
     ];
   }
 
-  const draw = (transaction: ShownTransaction, status: Status): Child =>
+  return (transaction: ShownTransaction, status: Status): Child =>
     card(
       'Proof',
       button('Check proof', () => void check(transaction, status)),
@@ -91,9 +86,7 @@ export function createProofCard(
       element(
         'div',
         { id: 'proof', role: 'status' },
-        checked?.typed === verification.readTyped() && drawOutcome(checked.outcome),
+        checked?.typed === verification.readTyped() && checked.outcome,
       ),
     );
-
-  return { draw };
 }

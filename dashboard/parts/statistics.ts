@@ -61,6 +61,7 @@ export function createStatistics({ signal, redraw }: PageContext) {
     // An orderer that has just started has fewer samples than the period has seconds.
     const covered = Math.max(secondsMin, shown[0] === undefined ? 0 : end - secondOf(shown[0]));
     const timeline = {
+      times: shown.map(secondOf),
       end,
       seconds: covered >= seconds - 1 ? seconds : covered,
       marks,
@@ -85,7 +86,6 @@ export function createStatistics({ signal, redraw }: PageContext) {
 }
 
 function createCharts(samples: readonly SampleJson[], { chain, cluster }: Status): Chart[] {
-  const times = samples.map(secondOf);
   const series = (name: string, read: (sample: SampleJson) => number | null) => ({
     name,
     values: samples.map(read),
@@ -98,7 +98,6 @@ function createCharts(samples: readonly SampleJson[], { chain, cluster }: Status
       title: 'Height',
       figure: formatCount(chain.height),
       caption: chain.height === '1' ? 'block' : 'blocks',
-      times,
       series: [series('height', ({ height }) => Number(height))],
       format: formatCount,
       isCounter: true,
@@ -107,7 +106,6 @@ function createCharts(samples: readonly SampleJson[], { chain, cluster }: Status
       title: 'Transactions per second',
       figure: formatRate(cluster.transactionsPerSecond),
       caption: `average of ${recentSeconds} s`,
-      times,
       series: [series('transactions', ({ transactions }) => transactions)],
       format: formatCount,
     },
@@ -117,7 +115,6 @@ function createCharts(samples: readonly SampleJson[], { chain, cluster }: Status
       caption: measured
         ? `p50; p99 ${formatMs(measured.latencyP99Ms ?? 0)}`
         : 'no recent transactions',
-      times,
       series: [
         series('p50', ({ latencyP50Ms }) => latencyP50Ms),
         series('p99', ({ latencyP99Ms }) => latencyP99Ms),
@@ -128,7 +125,6 @@ function createCharts(samples: readonly SampleJson[], { chain, cluster }: Status
       title: 'Pool',
       figure: formatCount(samples.at(-1)?.poolTransactions ?? 0),
       caption: 'waiting at this orderer',
-      times,
       series: [series('waiting', ({ poolTransactions }) => poolTransactions)],
       format: formatCount,
     },

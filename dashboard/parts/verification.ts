@@ -94,7 +94,7 @@ export function createVerification({ signal, redraw }: PageContext) {
     const field = element('input.hash', {
       id: 'genesis',
       value: typed,
-      placeholder: '64 hexadecimal digits, or the text of an anchor',
+      placeholder: '64 hexadecimal digits, or the text of a trust anchor',
       ...literalInput,
       'aria-invalid': `${isInvalid}`,
       'aria-describedby': 'verdict',
@@ -109,7 +109,7 @@ export function createVerification({ signal, redraw }: PageContext) {
         element(
           'label',
           { for: 'genesis' },
-          'Genesis hash from a source that you trust, or an anchor ',
+          'Genesis hash from a source that you trust, or a trust anchor ',
           h('span.note', '(optional; verbatim get genesis or get anchor prints it)'),
         ),
         h('div.field', field, element('button.primary', { type: 'submit' }, 'Verify')),
@@ -157,13 +157,13 @@ function drawVerdict(results: Run['results']): Child {
     return notice(
       'warning',
       'Signed, but not confirmed.',
-      prose('It follows a restart. `verbatim verify chain` asks all orderers.'),
+      prose('It follows a chain restart. `verbatim verify chain` asks all orderers.'),
     );
   const isUnsigned = results.get('creator')?.state === 'unproven';
   return notice(
     'good',
     'Signatures verified.',
-    `This was certified in the chain with your genesis hash or anchor. Only this orderer says that no restore has abandoned it since.${isUnsigned ? ' Its creator is not proven.' : ''}`,
+    `This was certified in the chain with your genesis hash or trust anchor. Only this orderer says that no restore has abandoned it since.${isUnsigned ? ' Its creator is not proven.' : ''}`,
   );
 }
 

@@ -35,6 +35,12 @@ t.test(
     ]);
     await see(page, 'Orderer 4 of the member delta signed two contradictory statements');
     t.strictSame(await findBarriers(page), []);
+    // At this width the changes need more room than the table has.
+    await page.setViewportSize({ width: 900, height: 800 });
+    const lineCounts = await page.evaluate<number[]>(
+      `Array.from(document.querySelectorAll('[aria-label="History"] time'), (date) => date.getClientRects().length)`,
+    );
+    t.strictSame(new Set(lineCounts), new Set([1]), 'each date has one line');
     await page.setViewportSize({ width: 360, height: 640 });
     t.strictSame(await findBarriers(page), [], 'also on a telephone');
     t.strictSame(errors, []);
