@@ -1,36 +1,125 @@
 /** `verbatim bench`: chooses the scenario that the options ask for. */
 
-import { Command } from 'commander';
+import { Option } from 'commander';
 import { Failure } from '../base/failure.ts';
-import { describeFaultModel, exampleHelp } from '../cli/terminal/output.ts';
+import { describeFaultModel } from '../cli/terminal/output.ts';
 import { faultModelOf } from '../ledger/fault-model.ts';
 import { describeComparison, measureComparison } from './comparison.ts';
+import { contenderOptions, faultOptions, variantOptions } from './contenders.ts';
 import { coordinationCommand } from './coordination/bench.ts';
 import { describeFabric, measureFabric } from './fabric/bench.ts';
 import { peerCommand } from './fabric/through-peer.ts';
-import type { Timing } from './harness/measure.ts';
 import { runAndPrint, showProgress } from './harness/report.ts';
-import { timingOf } from './harness/subcommand.ts';
+import {
+  declareCommand,
+  defaultWarmupSeconds,
+  type Flags,
+  integerOption,
+  jsonOption,
+  roundsOption,
+  sizeOption,
+  timingOf,
+  timingOptions,
+} from './harness/subcommand.ts';
 import { catchUpCommand } from './ledger/catch-up.ts';
 import { lookupsCommand } from './ledger/lookups.ts';
-import { type BenchOptions, benchOptions, conditionsOf } from './options.ts';
 import { lanesCommand } from './rdma/lanes.ts';
 import { linesCommand } from './rdma/lines.ts';
 import { reportCommand } from './report.ts';
-import type { Conditions, Submissions } from './rest/conditions.ts';
+import {
+  type Conditions,
+  commonOptions,
+  conditionsOf,
+  type Submissions,
+} from './rest/conditions.ts';
 import { describeFailovers, failoverLoad, measureFailovers } from './rest/failover.ts';
 import { describeIdle, measureIdleNetwork } from './rest/idle.ts';
-import { type BenchNetwork, clientOf, startBenchNetwork } from './rest/network.ts';
+import { type BenchNetwork, clientOf, withBenchNetwork } from './rest/network.ts';
 import { describeOverload, measureOverload } from './rest/overload.ts';
 import { prepareProfiles } from './rest/profile/profiler.ts';
 import { describeThroughput, measureThroughput } from './rest/throughput.ts';
 import { sweepCommand } from './sweep.ts';
 import { timelineCommand } from './timeline.ts';
 
+const namesOf = (options: readonly Option[]) => options.map((option) => option.attributeName());
+
+const benchOptions = [
+  sizeOption('size of one envelope (default: 300; 1300 with --fabric)'),
+  integerOption(
+    '--per-request <number>',
+    'envelopes per request (default: 500; 100 with --writers listed, 20 with --kill-primary or --stop-primary)',
+  ),
+  integerOption(
+    '--connections <number>',
+    'concurrent requests (default: 32; 512 with --compare-etcd or --compare-zookeeper); with --fabric, connections to each orderer (default: 1)',
+  ),
+  integerOption(
+    '--rate <number>',
+    'transactions offered per second (default: as many as the orderers accept; 2000 with --kill-primary or --stop-primary)',
+  ),
+  ...timingOptions({ duration: 10, warmup: defaultWarmupSeconds }),
+  ...variantOptions,
+  new Option(
+    '--one-in-flight',
+    'measure the latency of single envelopes, one after another',
+  ).conflicts(['perRequest', 'connections', 'rate', ...faultOptions]),
+  integerOption(
+    '--kill-primary <times>',
+    'kill the primary under load, and measure the ms until others confirm new transactions',
+  ),
+  integerOption(
+    '--stop-primary <times>',
+    'the same, but suspend the primary (SIGSTOP) and resume it later',
+  ).conflicts('killPrimary'),
+  integerOption(
+    '--overload <times>',
+    'measure throughput and latency with this many times as many clients',
+  ).conflicts(['killPrimary', 'stopPrimary', 'rate', 'idle']),
+  new Option('--idle', 'measure the CPU time of orderers without load').conflicts([
+    'killPrimary',
+    'stopPrimary',
+  ]),
+  integerOption(
+    '--channels <number>',
+    'with --idle or --fabric: add this many channels, and measure the cost of each, and the time until stopped orderers are ready again (default: 4 with --fabric, which takes two minutes for each executable)',
+    0,
+    1000,
+  ),
+  ...contenderOptions,
+  roundsOption(
+    'measure this often, and report medians (default: 3 in a comparison or with --fault; 1 otherwise, and with --fabric)',
+  ).conflicts(faultOptions),
+  new Option('--profile', 'print on what the orderers spend their CPU time, by stage').conflicts([
+    ...faultOptions,
+    ...namesOf(contenderOptions),
+    'fault',
+    'rounds',
+  ]),
+  new Option('--keep', 'keep the network after the measurement'),
+  jsonOption,
+  new Option(
+    '--fabric',
+    'measure the executable `orderer` with signed transactions of Hyperledger Fabric: many on a stream, a stream for each, one at a time; and idle channels',
+  ).conflicts([
+    ...faultOptions,
+    ...namesOf(variantOptions).filter((name) => !namesOf(commonOptions).includes(name)),
+    ...[
+      'perRequest',
+      'rate',
+      'oneInFlight',
+      'compareEtcd',
+      'compareZookeeper',
+      'beside',
+      'profile',
+    ],
+  ]),
+] as const;
+
+type BenchOptions = Flags<typeof benchOptions>;
+
 async function bench(options: BenchOptions): Promise<void> {
   const timing = timingOf(options);
-  if (options.fabric)
-    return runAndPrint(options, () => measureFabric(options, timing), describeFabric);
+  if (options.fabric) return runAndPrint(options, measureFabric(options, timing), describeFabric);
   const { fault, keep = false } = options;
   if (options.channels !== undefined && !options.idle)
     throw new Failure('usage', '--channels needs --idle or --fabric.');
@@ -42,54 +131,42 @@ async function bench(options: BenchOptions): Promise<void> {
   if (isComparison(options)) {
     if (keep) throw new Failure('usage', 'With several rounds, --keep needs --fabric.');
     const run = { ...conditions, fault, ...chooseLoad(options) };
-    return runAndPrint(options, () => measureComparison(run, timing, options), describeComparison);
+    return runAndPrint(
+      options,
+      measureComparison(run, timing, options, options.rounds),
+      describeComparison,
+    );
   }
   showProgress(`Starting ${conditions.orderers} orderers …`);
   const instrument = options.profile && prepareProfiles;
-  const benchNetwork = await startBenchNetwork({ ...conditions, keep, instrument });
-  try {
+  const home = await withBenchNetwork({ ...conditions, keep, instrument }, async (started) => {
     // Variables such as VERBATIM_DURABILITY override the settings of the orderers.
-    const cluster = await clientOf(benchNetwork.network, 1).cluster();
-    const actual = { ...conditions, durability: cluster.durability, provider: cluster.provider };
-    await benchOneNetwork(benchNetwork, actual, timing, options);
-  } finally {
-    await benchNetwork.close();
-  }
-  const startCommand = `VERBATIM_HOME=${benchNetwork.network.home} verbatim network up`;
-  if (keep) console.error(`Network kept. Start it with: ${startCommand}`);
+    const { durability, provider } = await clientOf(started.network, 1).cluster();
+    await benchOneNetwork(started, { ...conditions, durability, provider } as Conditions, options);
+    return started.home.path;
+  });
+  if (keep) console.error(`Network kept. Start it with: VERBATIM_HOME=${home} verbatim network up`);
 }
 
-function benchOneNetwork(
-  benchNetwork: BenchNetwork,
-  conditions: Conditions,
-  timing: Timing,
-  options: BenchOptions,
-): Promise<void> {
-  const { network } = benchNetwork;
-  const { idle, channels, killPrimary, stopPrimary, overload } = options;
-  const run = { ...conditions, ...chooseLoad(options) };
+function benchOneNetwork(started: BenchNetwork, conditions: Conditions, options: BenchOptions) {
+  const { network } = started;
+  const { idle, channels, killPrimary, stopPrimary, overload, profile } = options;
+  const [run, timing] = [{ ...conditions, ...chooseLoad(options) }, timingOf(options)];
   const times = killPrimary ?? stopPrimary;
   if (times !== undefined) {
     const mode = killPrimary ? 'kill-primary' : 'stop-primary';
     const fault = { mode, times, warmupSeconds: timing.warmupSeconds } as const;
+    return runAndPrint(options, measureFailovers(started, run, fault), describeFailovers);
+  }
+  if (idle)
     return runAndPrint(
       options,
-      () => measureFailovers(benchNetwork, run, fault),
-      describeFailovers,
+      measureIdleNetwork(started, conditions, timing, channels),
+      describeIdle,
     );
-  }
-  if (idle) {
-    const measure = () => measureIdleNetwork(benchNetwork, conditions, timing, channels);
-    return runAndPrint(options, measure, describeIdle);
-  }
   if (overload !== undefined)
-    return runAndPrint(
-      options,
-      () => measureOverload(network, run, timing, overload),
-      describeOverload,
-    );
-  const measure = () => measureThroughput(network, run, timing, options.profile);
-  return runAndPrint(options, measure, describeThroughput);
+    return runAndPrint(options, measureOverload(network, run, timing, overload), describeOverload);
+  return runAndPrint(options, measureThroughput(network, run, timing, profile), describeThroughput);
 }
 
 function chooseLoad(options: BenchOptions): Submissions {
@@ -97,7 +174,7 @@ function chooseLoad(options: BenchOptions): Submissions {
   return { envelopeBytes: size, perRequest, connections, rate, wait: options.wait };
 }
 
-function defaultLoad(options: BenchOptions): Omit<Submissions, 'envelopeBytes' | 'wait'> {
+function defaultLoad(options: BenchOptions) {
   if (options.killPrimary ?? options.stopPrimary) return failoverLoad;
   if (options.oneInFlight) return { perRequest: 1, connections: 1, rate: null };
   // etcd and ZooKeeper get single writes.
@@ -114,14 +191,12 @@ const isComparison = (options: BenchOptions): boolean =>
   options.fault !== 'none' ||
   hasOtherService(options);
 
-const command = new Command('bench')
-  .enablePositionalOptions()
-  .description(
-    'measure throughput, latency, CPU time and memory of orderers, on a temporary network',
-  )
-  .addHelpText(
-    'after',
-    exampleHelp(
+const command = declareCommand(
+  'bench',
+  {
+    description:
+      'measure throughput, latency, CPU time and memory of orderers, on a temporary network',
+    examples: [
       'verbatim bench --rate 30000',
       'verbatim bench --kill-primary 30',
       'verbatim bench --fault-model crash --compare-etcd /usr/bin/etcd',
@@ -129,9 +204,12 @@ const command = new Command('bench')
       'verbatim bench --per-request 1 --connections 512 --compare ../verbatim-0.1 --rounds 5',
       'verbatim bench --one-in-flight --beside provider=tcp --beside wait=decided,durability=memory',
       'verbatim bench --fabric --compare /usr/local/bin/orderer --rounds 5',
-    ),
-  )
-  .action((options) => bench(options as BenchOptions))
+    ],
+    options: benchOptions,
+  },
+  bench,
+)
+  .enablePositionalOptions()
   .addCommand(reportCommand)
   .addCommand(sweepCommand)
   .addCommand(timelineCommand)
@@ -141,7 +219,5 @@ const command = new Command('bench')
   .addCommand(linesCommand)
   .addCommand(lanesCommand)
   .addCommand(lookupsCommand);
-
-for (const option of benchOptions) command.addOption(option);
 
 export const commands = [command];

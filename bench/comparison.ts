@@ -1,5 +1,5 @@
 /** `verbatim bench --compare…` and `--beside`: several services under one load, in turns. */
-import { findContenders, type Run } from './contenders.ts';
+import { type ContenderOptions, findContenders } from './contenders.ts';
 import {
   loadPart,
   measureContest,
@@ -7,14 +7,17 @@ import {
   type Target,
   withServices,
 } from './harness/contest.ts';
-import type { LoadFigures, Timing } from './harness/measure.ts';
-import { compareServices, type Row, type Text } from './harness/report.ts';
+import { type LoadFigures, latencyTitles, type Timing } from './harness/measure.ts';
+import { compareServices, rowsOf, type Text } from './harness/report.ts';
 import { startClock } from './harness/usage.ts';
-import type { BenchOptions } from './options.ts';
-import { describeRun } from './rest/conditions.ts';
+import { describeRun, type Run } from './rest/conditions.ts';
 
-export async function measureComparison(run: Run, timing: Timing, options: BenchOptions) {
-  const { rounds = 3 } = options;
+export async function measureComparison(
+  run: Run,
+  timing: Timing,
+  options: ContenderOptions,
+  rounds = 3,
+) {
   const services = await findContenders(run, options);
   const all = await measureClients(services, [run.connections], timing, rounds);
   const results = all.map(({ points, ...result }) => ({ ...result, ...points[0]! }));
@@ -80,18 +83,21 @@ async function measureTurn(
 
 type Report = Awaited<ReturnType<typeof measureComparison>>;
 
-const rows: readonly Row<Report['results'][number]>[] = [
-  ['transactions/s', (figures) => figures.transactionsPerSecond],
-  ['CPU, µs per transaction', (figures) => figures.cpuMicrosPerTransaction],
-  ['the same, load generator', (figures) => figures.loadCpuMicrosPerTransaction],
-  ['the same, busiest thread', (figures) => figures.busiestThreadMicrosPerTransaction],
-  ['confirmed, p50, ms', (figures) => figures.p50Ms],
-  ['confirmed, mean, ms', (figures) => figures.meanMs],
-  ['confirmed, p99, ms', (figures) => figures.p99Ms],
-  ['the others at rest, % of a core', (figures) => figures.restingPercentOfCore],
-  ['first second: transactions/s', ({ firstSecond }) => firstSecond?.transactionsPerSecond],
-  ['first second: p50, ms', ({ firstSecond }) => firstSecond?.p50Ms],
-  ['first second: p99, ms', ({ firstSecond }) => firstSecond?.p99Ms],
+type Result = Report['results'][number];
+
+const rows = [
+  ...rowsOf((result: Result) => result, {
+    transactionsPerSecond: 'transactions/s',
+    cpuMicrosPerTransaction: '  CPU, µs for each',
+    loadCpuMicrosPerTransaction: '  the same, load generator',
+    busiestThreadMicrosPerTransaction: '  the same, busiest thread',
+    ...latencyTitles,
+    restingPercentOfCore: 'the others at rest, % of a core',
+  }),
+  ...rowsOf(({ firstSecond }: Result) => firstSecond, {
+    transactionsPerSecond: 'first second: transactions/s',
+    ...latencyTitles,
+  }),
 ];
 
 export const describeComparison = (report: Report): Text => ({

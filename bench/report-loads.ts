@@ -1,5 +1,5 @@
 /** The tables of `verbatim bench report` that have the rate, latency and CPU time of each load. */
-import { findContenders, type Run } from './contenders.ts';
+import { type ContenderOptions, findContenders } from './contenders.ts';
 import { type Service as CoordinationService, measureRounds } from './coordination/bench.ts';
 import { nodeData } from './coordination/frames.ts';
 import { measureFabric, measureStartSeconds } from './fabric/bench.ts';
@@ -15,7 +15,7 @@ import { formatNumber } from './harness/report.ts';
 import type { Turn } from './harness/request-load.ts';
 import type { Program } from './harness/servers.ts';
 import type { TimingOptions } from './harness/subcommand.ts';
-import type { ContenderOptions } from './options.ts';
+import type { Run } from './rest/conditions.ts';
 
 /** The warm-up is that of each service. Its loads divide it. */
 export type TableOptions = TimingOptions & { readonly rounds: number };
@@ -49,7 +49,7 @@ export async function measureDefault(
   contenders: readonly Service[],
   options: TableOptions,
 ): Promise<Content> {
-  const unsigned = await findContenders({ ...run, writers: 'anyone' }, {});
+  const unsigned = await findContenders({ ...run, writers: 'anyone' });
   return withServices([...contenders, ...unsigned], async (targets) => {
     const compared = targets.slice(0, -1);
     const [ours, oursUnsigned] = [targets.slice(0, 1), targets.slice(-1)];
@@ -102,12 +102,18 @@ export async function measureColdStarts(
 }
 
 const startedChannels = 50;
+const fabricLoads = {
+  single: 'one client, until delivery',
+  gateway: '64 clients that send to all orderers',
+  stream: 'one stream with 512 unanswered',
+  'stream-all': 'a stream to each orderer, 3,000 unanswered',
+};
 
 export async function measureAsFabric(
   fabric: Program | undefined,
   options: TableOptions,
 ): Promise<Content> {
-  const kinds = ['single', 'gateway', 'stream', 'stream-all'] as const;
+  const kinds = Object.keys(fabricLoads) as (keyof typeof fabricLoads)[];
   const { results } = await measureFabric(
     { faultModel: 'byzantine', channels: 0, kinds, ...(fabric && { compare: fabric.file }) },
     { warmupSeconds: options.warmup / 3, seconds: options.rounds * options.duration },
@@ -117,16 +123,11 @@ export async function measureAsFabric(
   );
   // Fabric's orderers answer a broadcast before they order it, so only the time until delivery is comparable.
   const withoutLatency = ({ perSecond, cpuMicros }: LoadFigures) => ({ perSecond, cpuMicros });
-  const rows = [
-    ...loadRows('one client, until delivery', named, ({ single }) => single),
-    ...loadRows('64 clients that send to all orderers', named, ({ gateway }) =>
-      withoutLatency(gateway!),
+  const rows = kinds.flatMap((kind) =>
+    loadRows(fabricLoads[kind], named, (each) =>
+      kind === 'single' ? each[kind]! : withoutLatency(each[kind]!),
     ),
-    ...loadRows('one stream with 512 unanswered', named, ({ stream }) => withoutLatency(stream)),
-    ...loadRows('a stream to each orderer, 3,000 unanswered', named, (each) =>
-      withoutLatency(each['stream-all']!),
-    ),
-  ];
+  );
   const startSeconds = formatNumber(await measureStartSeconds(startedChannels), 2);
   const notes = [
     `Started together with ${startedChannels} channels, our four orderers were ready after ${startSeconds} s.`,

@@ -4,21 +4,22 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { findContenders, type Run } from './contenders.ts';
+import type { Network } from '../cli/network/home.ts';
+import { findContenders, type VariantOptions } from './contenders.ts';
 import { loadPart, measureContest, withServices } from './harness/contest.ts';
 import { Histogram } from './harness/histogram.ts';
 import { formatNumber, formatRatio } from './harness/report.ts';
 import type { Turn } from './harness/request-load.ts';
 import { environmentWithout } from './harness/servers.ts';
-import type { VariantOptions } from './options.ts';
 import { type Content, lists, oneClient, type TableOptions } from './report-loads.ts';
 import { ownBuild } from './rest/build.ts';
+import { ordererCountOf, type Run } from './rest/conditions.ts';
 import { failoverLoad, measureFailovers } from './rest/failover.ts';
-import { clientOf, createBenchNetwork, ordererCountOf, startBenchNetwork } from './rest/network.ts';
+import { clientOf, createBenchNetwork, withBenchNetwork } from './rest/network.ts';
 
 /** Measures two new networks under these loads. For each load, it returns the figures of both. */
 async function compareRuns(first: Run, second: Run, turns: readonly Turn[], options: TableOptions) {
-  const services = [...(await findContenders(first, {})), ...(await findContenders(second, {}))];
+  const services = [...(await findContenders(first)), ...(await findContenders(second))];
   const results = await withServices(services, (targets) => {
     const parts = turns.map((turn) =>
       loadPart(targets, `${turn.clients} clients`, turn, options.duration),
@@ -71,9 +72,10 @@ export async function measureSettings(base: Run, options: TableOptions): Promise
 /** The median of these kills of the primary, in a new network. */
 async function measureFailoverMs(base: Run, times: number): Promise<string> {
   const run = { ...base, ...failoverLoad };
-  const network = await startBenchNetwork(run);
   const fault = { mode: 'kill-primary', times, warmupSeconds: 0 } as const;
-  const { failoverMs } = await measureFailovers(network, run, fault).finally(network.close);
+  const { failoverMs } = await withBenchNetwork(run, (started) =>
+    measureFailovers(started, run, fault),
+  );
   return formatNumber(failoverMs.p50, 2);
 }
 
@@ -99,7 +101,9 @@ export async function measureProofs(run: Run, options: TableOptions): Promise<Co
     );
     rows.push([label, formatNumber(on!.cpuMicros / off!.cpuMicros, 3)]);
   }
-  const ms = await timeProofs(run, options.rounds * proofsPerRound);
+  const ms = await withBenchNetwork(run, ({ network }) =>
+    timeProofs(network, run.envelopeBytes, options.rounds * proofsPerRound),
+  );
   const [median, longest] = [0.5, 1].map((share) => formatNumber(ms.percentile(share), 2));
   return {
     header: ['load', 'CPU, times that without `proofs`'],
@@ -109,19 +113,14 @@ export async function measureProofs(run: Run, options: TableOptions): Promise<Co
 }
 
 /** Each proof needs a new checkpoint, and is fetched from another orderer than the one before. */
-async function timeProofs(run: Run, times: number): Promise<Histogram> {
-  const { network, close } = await startBenchNetwork(run);
+async function timeProofs(network: Network, bytes: number, times: number): Promise<Histogram> {
   const clients = network.orderers.map((id) => clientOf(network, id));
   const ms = new Histogram();
-  try {
-    for (let time = 0; time < times; time++) {
-      const client = clients[time % clients.length]!;
-      await sleep(idleMs);
-      const { id } = await client.submitData(new Uint8Array(run.envelopeBytes));
-      await ms.time(() => client.proof(id));
-    }
-  } finally {
-    await close();
+  for (let time = 0; time < times; time++) {
+    const client = clients[time % clients.length]!;
+    await sleep(idleMs);
+    const { id } = await client.submitData(new Uint8Array(bytes));
+    await ms.time(() => client.proof(id));
   }
   return ms;
 }
@@ -131,7 +130,9 @@ const commandRunsPerRound = 5;
 /** The time of whole processes, beside that of Node with an empty program. */
 export async function measureCommands(run: Run, rounds: number): Promise<Content> {
   const times = [
-    ...(await timeCommands(run, rounds * commandRunsPerRound)),
+    ...(await withBenchNetwork(run, ({ network }) =>
+      timeCommands(network, rounds * commandRunsPerRound),
+    )),
     { label: `start of ${run.orderers} orderers, until ready`, ms: await timeStarts(run, rounds) },
   ];
   const nodeMs = times[0]!.ms.percentile(0.5);
@@ -143,7 +144,7 @@ export async function measureCommands(run: Run, rounds: number): Promise<Content
   return { header: ['command', 'p50, ms', 'mean, ms', 'p99, ms', 'p50, times Node'], rows };
 }
 
-async function timeCommands(run: Run, times: number) {
+async function timeCommands({ home }: Network, times: number) {
   // An image has only the compiled executable.
   const installed = join(ownBuild.folder, 'deploy/verbatim.mjs');
   const verbatim = existsSync(installed) ? installed : ownBuild.commandLine;
@@ -152,22 +153,17 @@ async function timeCommands(run: Run, times: number) {
     { label: '`verbatim --version`', args: [verbatim, '--version'] },
     { label: '`verbatim submit`', args: [verbatim, 'submit'] },
   ].map((command) => ({ ...command, ms: new Histogram() }));
-  const { network, close } = await startBenchNetwork(run);
   // With further CAs, Node itself takes three times as long to start, which would flatter the commands.
   const inherited = environmentWithout(/^(VERBATIM_|NODE_EXTRA_CA_CERTS$)/);
-  const env = { ...inherited, VERBATIM_HOME: network.home };
-  try {
-    for (let time = 0; time < times; time++) {
-      for (const { args, ms } of commands) {
-        await ms.time(() => {
-          const running = promisify(execFile)(process.execPath, args, { env });
-          running.child.stdin?.on('error', () => {}).end('hello'); // only `submit` reads its input
-          return running;
-        });
-      }
+  const env = { ...inherited, VERBATIM_HOME: home };
+  for (let time = 0; time < times; time++) {
+    for (const { args, ms } of commands) {
+      await ms.time(() => {
+        const running = promisify(execFile)(process.execPath, args, { env });
+        running.child.stdin?.on('error', () => {}).end('hello'); // only `submit` reads its input
+        return running;
+      });
     }
-  } finally {
-    await close();
   }
   return commands;
 }

@@ -1,20 +1,19 @@
 /** `verbatim bench report`: measures the tables of `docs/performance.md`, and prints them as Markdown. */
 import { release } from 'node:os';
-import { Command, Option } from 'commander';
+import { Option } from 'commander';
 import { Failure, throwFailures } from '../base/failure.ts';
 import { isFastPathDefault } from '../cli/network/fast-path.ts';
-import { exampleHelp } from '../cli/terminal/output.ts';
-import { findContenders, type Run } from './contenders.ts';
+import { findContenders } from './contenders.ts';
 import { findServices } from './coordination/bench.ts';
 import { findFabricProgram, findFabricPrograms } from './fabric/through-peer.ts';
 import { host, showProgress } from './harness/report.ts';
 import {
-  optionsOf,
+  declareCommand,
+  type Flags,
   rejectOtherOptions,
   roundsOption,
   timingOptions,
 } from './harness/subcommand.ts';
-import { conditionsOf } from './options.ts';
 import {
   type Content,
   measureAsFabric,
@@ -22,10 +21,9 @@ import {
   measureCoordination,
   measureDefault,
   measurePeer,
-  type TableOptions,
 } from './report-loads.ts';
 import { measureCommands, measureProofs, measureSettings } from './report-ratios.ts';
-import { describeNetwork } from './rest/conditions.ts';
+import { conditionsOf, describeNetwork, type Run } from './rest/conditions.ts';
 
 /** In the order in which the tables are measured. */
 const titles = {
@@ -45,13 +43,20 @@ const tableNames = Object.keys(titles) as TableName[];
 /** Each measurement starts its own services, and closes them. */
 type Measurements = { readonly [Name in TableName]?: () => Promise<Content> };
 
-type Options = TableOptions & {
-  readonly compareEtcd?: string;
-  readonly compareFabric?: string;
-  readonly compareZookeeper?: string;
-  readonly fabricPrograms?: string;
-  readonly only?: readonly TableName[];
-};
+const reportOptions = [
+  new Option('--compare-etcd <path>', 'measure three servers of this executable `etcd`, too'),
+  new Option('--compare-fabric <path>', 'the same for four orderers of this executable `orderer`'),
+  new Option('--compare-zookeeper <path>', 'the same for three servers of this `zkServer.sh`'),
+  new Option(
+    '--fabric-programs <folder>',
+    "measure through a real peer, too; the folder has Fabric's `peer` and `orderer`",
+  ),
+  new Option('--only <tables...>', 'measure only these tables').choices(tableNames),
+  ...timingOptions({ duration: 1, warmup: 10 }),
+  roundsOption().default(3),
+] as const;
+
+type Options = Flags<typeof reportOptions>;
 
 const defaults = { faultModel: 'byzantine', writers: 'listed', durability: 'sync' } as const;
 
@@ -124,7 +129,7 @@ async function report(options: Options): Promise<void> {
     throw new Failure('usage', 'The table `peer` needs --fabric-programs.');
   const conditions = conditionsOf({ ...defaults, fastPath: isFastPathDefault });
   const load = { envelopeBytes: 300, perRequest: 1, connections: 256, rate: null };
-  const run: Run = { ...conditions, ...load, wait: 'certified', fault: 'none' };
+  const run: Run = { ...conditions, ...load, wait: 'certified' };
   const tables = await prepareTables(run, options);
   const network = `${describeNetwork(run)}; transactions of ${run.envelopeBytes} bytes, until ${run.wait}`;
   console.log(
@@ -135,27 +140,16 @@ async function report(options: Options): Promise<void> {
   await printTables(tables, options.only);
 }
 
-export const reportCommand = new Command('report')
-  .description(
-    'measure the tables of docs/performance.md, and print them as Markdown; with all other programs, this takes about twenty minutes',
-  )
-  .option('--compare-etcd <path>', 'measure three servers of this executable `etcd`, too')
-  .option('--compare-fabric <path>', 'the same for four orderers of this executable `orderer`')
-  .option('--compare-zookeeper <path>', 'the same for three servers of this `zkServer.sh`')
-  .option(
-    '--fabric-programs <folder>',
-    "measure through a real peer, too; the folder has Fabric's `peer` and `orderer`",
-  )
-  .addOption(new Option('--only <tables...>', 'measure only these tables').choices(tableNames))
-  .addHelpText(
-    'after',
-    exampleHelp(
+export const reportCommand = declareCommand(
+  'report',
+  {
+    description:
+      'measure the tables of docs/performance.md, and print them as Markdown; with all other programs, this takes about twenty minutes',
+    examples: [
       'verbatim bench report --compare-etcd /usr/bin/etcd',
       'verbatim bench report --only settings --warmup 60 --rounds 9',
-    ),
-  )
-  .hook('preAction', rejectOtherOptions)
-  .action((_, command) => report(optionsOf(command) as Options));
-
-for (const option of [...timingOptions({ duration: 1, warmup: 10 }), roundsOption().default(3)])
-  reportCommand.addOption(option);
+    ],
+    options: reportOptions,
+  },
+  report,
+).hook('preAction', rejectOtherOptions);

@@ -4,45 +4,37 @@ import { accessSync, constants, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { Option } from 'commander';
 import { Failure } from '../base/failure.ts';
-import { integerParser } from '../cli/terminal/output.ts';
 import { type Figures, measureClients } from './comparison.ts';
-import { findContenders } from './contenders.ts';
+import { contenderOptions, findContenders, variantOptions } from './contenders.ts';
 import { drawPlot } from './harness/plot.ts';
 import { formatNumber, formatRatio, host, type Text } from './harness/report.ts';
 import {
+  type Flags,
+  listOption,
   roundsOption,
   sizeOption,
   subcommand,
-  type TimingOptions,
   timingOf,
   timingOptions,
 } from './harness/subcommand.ts';
-import {
-  type ContenderOptions,
-  conditionsOf,
-  contenderOptions,
-  type VariantOptions,
-  variantOptions,
-} from './options.ts';
-import { describeNetwork, describeRun } from './rest/conditions.ts';
-
-type SweepOptions = VariantOptions &
-  ContenderOptions &
-  TimingOptions & {
-    readonly clients: readonly number[];
-    readonly size: number;
-    readonly rounds: number;
-    readonly plot?: string;
-  };
+import { conditionsOf, describeNetwork, describeRun } from './rest/conditions.ts';
 
 const defaultClients = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512];
-const parseClientCount = integerParser(1, 10_000);
 
-const parseClients = (text: string): number[] =>
-  [...new Set(text.split(',').map(parseClientCount))].sort((a, b) => a - b);
+const sweepOptions = [
+  listOption('--clients <numbers>', 'numbers of concurrent requests', [1, 10_000], defaultClients),
+  new Option('--plot <file>', 'write latency against throughput as SVG'),
+  sizeOption().default(300),
+  // Four orderers on two cores are still compiling after 30 s, when that time is divided among many loads.
+  ...timingOptions({ duration: 1, warmup: 60 }),
+  roundsOption().default(5),
+  ...variantOptions,
+  ...contenderOptions,
+] as const;
 
-async function measureSweep(options: SweepOptions) {
-  const { clients, rounds, wait, fault, plot, duration: seconds } = options;
+async function measureSweep(options: Flags<typeof sweepOptions>) {
+  const { rounds, wait, fault, plot, duration: seconds } = options;
+  const clients: readonly number[] = [...new Set(options.clients)].sort((a, b) => a - b);
   if (plot !== undefined) requireWritableFolder(plot);
   const load = { envelopeBytes: options.size, perRequest: 1, rate: null, wait };
   const run = { ...conditionsOf(options), fault, ...load };
@@ -128,29 +120,21 @@ function plotSweep(report: Report): string {
   });
 }
 
-export const sweepCommand = subcommand('sweep', {
-  description:
-    'measure latency and CPU time against throughput, from one client to hundreds, with one envelope in each request',
-  examples: [
-    'verbatim bench sweep --compare-etcd /usr/bin/etcd --plot sweep.svg',
-    'verbatim bench sweep --clients 1,16 --wait decided --beside provider=tcp --beside fast-path=false',
-  ],
-  options: [
-    new Option('--clients <numbers>', 'numbers of concurrent requests, separated by commas')
-      .argParser(parseClients)
-      .default(defaultClients, defaultClients.join(',')),
-    new Option('--plot <file>', 'write latency against throughput as SVG'),
-    sizeOption('size of one envelope').default(300),
-    // Four orderers on two cores are still compiling after 30 s, when that time is divided among many loads.
-    ...timingOptions({ duration: 1, warmup: 60 }),
-    roundsOption().default(5),
-    ...variantOptions,
-    ...contenderOptions,
-  ],
-  async measure(options: SweepOptions) {
+export const sweepCommand = subcommand(
+  'sweep',
+  {
+    description:
+      'measure latency and CPU time against throughput, from one client to hundreds, with one envelope in each request',
+    examples: [
+      'verbatim bench sweep --compare-etcd /usr/bin/etcd --plot sweep.svg',
+      'verbatim bench sweep --clients 1,16 --wait decided --beside provider=tcp --beside fast-path=false',
+    ],
+    options: sweepOptions,
+  },
+  async (options) => {
     const report = await measureSweep(options);
     if (options.plot !== undefined) writeFileSync(options.plot, plotSweep(report));
     return report;
   },
-  describe: describeSweep,
-});
+  describeSweep,
+);

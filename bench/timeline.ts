@@ -6,24 +6,22 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../base/failure.ts';
-import { apiPort, type Network } from '../cli/network/home.ts';
+import type { Network } from '../cli/network/home.ts';
 import { supervise } from '../cli/network/orderers.ts';
 import type { LaunchOptions } from '../cli/supervisor/supervisor.ts';
 import type { Timing } from './harness/measure.ts';
 import { formatCount, type Line, showProgress, type Text } from './harness/report.ts';
+import { sizeOption, subcommand, timingOf, timingOptions } from './harness/subcommand.ts';
 import {
-  sizeOption,
-  subcommand,
-  type TimingOptions,
-  timingOf,
-  timingOptions,
-} from './harness/subcommand.ts';
-import { conditionsOf, type NetworkOptions, networkOptions, waitOption } from './options.ts';
-import { describeRun, type Run } from './rest/conditions.ts';
+  conditionsOf,
+  describeRun,
+  networkOptions,
+  type Run,
+  waitOption,
+} from './rest/conditions.ts';
 import { waitUntilAllVote } from './rest/failover.ts';
-import { clientEnvelopes } from './rest/load.ts';
-import { type BenchNetworkOptions, ordererPids, startBenchNetwork } from './rest/network.ts';
-import { createSubmissionSender, prepareSubmission, type Wait } from './rest/submissions.ts';
+import { openSubmitter } from './rest/load.ts';
+import { ordererPids, withBenchNetwork } from './rest/network.ts';
 import { estimateCriticalPath } from './rest/timeline/critical-path.ts';
 import { type Event, eventsFile, folderVariable, nowMicros } from './rest/timeline/events.ts';
 import {
@@ -46,16 +44,15 @@ const prepareProbe = (home: string): LaunchOptions => ({
   environment: { [folderVariable]: home },
 });
 
-async function measureTimeline(run: Run & BenchNetworkOptions, timing: Timing) {
+function measureTimeline(run: Run, timing: Timing) {
   showProgress(`Starting ${run.orderers} orderers …`);
-  const { network, close } = await startBenchNetwork({ ...run, instrument: prepareProbe });
-  try {
+  return withBenchNetwork({ ...run, instrument: prepareProbe }, async ({ network }) => {
     const primary = await waitUntilAllVote(network);
     const [answering, other] = network.orderers.filter((id) => id !== primary);
     const requests = await sendRequests(network, answering!, run, timing);
     if ((await waitUntilAllVote(network)) !== primary)
       throw new Failure('failed', 'The primary changed during the measurement.');
-    const pids = ordererPids({ network });
+    const pids = ordererPids(network);
     await supervise(network).stop();
     const eventsOf = (id: number): Event[] =>
       JSON.parse(
@@ -74,20 +71,17 @@ async function measureTimeline(run: Run & BenchNetworkOptions, timing: Timing) {
       steps: summarizeSteps(transactions),
       criticalPath: estimateCriticalPath(transactions, run.wait, run.fastPath),
     };
-  } finally {
-    await close();
-  }
+  });
 }
 
 /** Submits to one orderer, and returns the requests after the warm-up. */
 async function sendRequests(network: Network, id: number, run: Run, timing: Timing) {
-  const envelopes = clientEnvelopes(network, run.envelopeBytes, 1, run.writers === 'listed');
-  const submission = prepareSubmission(envelopes.createList(), run.wait);
-  const sender = createSubmissionSender([apiPort(network, id)]);
+  const { envelopeBytes, wait, writers } = run;
+  const submitter = openSubmitter(network, id, envelopeBytes, wait, writers === 'listed');
   const send = async () => {
-    envelopes.renewList(submission.body);
+    submitter.renew();
     const sentMicros = nowMicros();
-    await sender.sendUntilConfirmed(submission);
+    await submitter.write();
     return { sentMicros, answeredMicros: nowMicros() };
   };
   const requests: Request[] = [];
@@ -104,7 +98,7 @@ async function sendRequests(network: Network, id: number, run: Run, timing: Timi
     }
     return requests;
   } finally {
-    sender.stop();
+    submitter.close();
   }
 }
 
@@ -155,19 +149,23 @@ function describeTimeline(report: Awaited<ReturnType<typeof measureTimeline>>): 
   };
 }
 
-type Options = NetworkOptions & TimingOptions & { readonly size: number; readonly wait: Wait };
-
-export const timelineCommand = subcommand('timeline', {
-  description:
-    'show when each step of a lone transaction happens at the orderers, and estimate its latency with a core for each',
-  examples: ['verbatim bench timeline --wait decided', 'verbatim bench timeline --fast-path false'],
-  options: [
-    sizeOption('size of one envelope').default(300),
-    ...timingOptions({ duration: 5, warmup: 30 }),
-    ...networkOptions,
-    waitOption,
-  ],
-  measure(options: Options) {
+export const timelineCommand = subcommand(
+  'timeline',
+  {
+    description:
+      'show when each step of a lone transaction happens at the orderers, and estimate its latency with a core for each',
+    examples: [
+      'verbatim bench timeline --wait decided',
+      'verbatim bench timeline --fast-path false',
+    ],
+    options: [
+      sizeOption().default(300),
+      ...timingOptions({ duration: 5, warmup: 30 }),
+      ...networkOptions,
+      waitOption,
+    ],
+  },
+  (options) => {
     const { size, wait } = options;
     if (options.faultModel !== 'byzantine' || (options.orderers ?? 4) < 4)
       throw new Failure(
@@ -181,5 +179,5 @@ export const timelineCommand = subcommand('timeline', {
       timingOf(options),
     );
   },
-  describe: describeTimeline,
-});
+  describeTimeline,
+);

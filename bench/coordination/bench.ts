@@ -3,8 +3,10 @@
  * it under the same loads.
  */
 
+import { Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
-import { faultModelOption, integerParser } from '../../cli/terminal/output.ts';
+import { faultModelOption } from '../../cli/terminal/output.ts';
+import { withStarted } from '../harness/closing.ts';
 import {
   joinParts,
   leadInSecondsOf,
@@ -13,43 +15,63 @@ import {
   type Part,
   withServices,
 } from '../harness/contest.ts';
-import { describeLoad, type LoadFigures, type Timing } from '../harness/measure.ts';
+import { type LoadFigures, latencyTitles, loadTitles, type Timing } from '../harness/measure.ts';
 import {
   compareServices,
+  formatCount,
   type Line,
-  type Row,
+  rowsOf,
   showProgress,
   type Text,
 } from '../harness/report.ts';
 import {
   defaultWarmupSeconds,
-  durationSeconds,
+  durationOption,
+  type Flags,
+  integerOption,
   rejectOtherOptions,
   roundsOption,
   sizeOption,
   subcommand,
-  type TimingOptions,
   timingOf,
   writersOption,
 } from '../harness/subcommand.ts';
 import { warnIfInMemory } from '../harness/temporary-home.ts';
-import { ordererCountOf } from '../rest/network.ts';
+import { ordererCountOf } from '../rest/conditions.ts';
 import { nodeData } from './frames.ts';
 import { type CoordinationService, type OrdererOptions, startWithGateway } from './gateways.ts';
 import { holderTimeoutMs, measureHandOver } from './hand-over.ts';
 import { measureTree } from './large-tree.ts';
 import { type LoadName, loadNames, loads, planLoads } from './loads.ts';
-import { type LoneWriteFigures, measureLoneWrites } from './lone-writes.ts';
+import { measureLoneWrites } from './lone-writes.ts';
 import { findZooKeeper, startZooKeeper } from './zookeeper.ts';
 
-type Options = OrdererOptions &
-  TimingOptions & {
-    readonly size: number;
-    readonly compareZookeeper?: string;
-    readonly rounds: number;
-    readonly nodes: number;
-    readonly writes?: true;
-  };
+const coordinationOptions = [
+  new Option(
+    '--compare-zookeeper <path>',
+    'measure three servers of this `zkServer.sh` in turns with the gateway and its orderers',
+  ),
+  durationOption(5),
+  integerOption(
+    '--warmup <seconds>',
+    'length of each load before the first round',
+    0,
+    3600,
+  ).default(defaultWarmupSeconds),
+  roundsOption().default(3),
+  integerOption(
+    '--nodes <number>',
+    `nodes of ${nodeData.length} bytes for the memory measurement, which runs once after the rounds`,
+    1,
+    10_000_000,
+  ).default(1_000_000),
+  new Option('--writes', 'only setData by one client and by 64'),
+  faultModelOption().default('byzantine'),
+  writersOption().default('listed'),
+  sizeOption('size of the nodes that are read and written').default(nodeData.length),
+] as const;
+
+type Options = Flags<typeof coordinationOptions>;
 
 /**
  * The limit of ZooKeeper's heap: the default of Apache's distribution, or 1.5 KiB for each node if
@@ -90,7 +112,7 @@ async function measure(options: Options) {
 }
 
 type Figures = Record<LoadName, LoadFigures> & {
-  readonly loneWrite: LoneWriteFigures;
+  readonly loneWrite: Awaited<ReturnType<typeof measureLoneWrites>>;
   readonly handOver: Awaited<ReturnType<typeof measureHandOver>>;
 };
 
@@ -133,51 +155,49 @@ async function measureAll(services: readonly Service[], run: Run, nodes: number)
   for (const [index, { name, start }] of services.entries()) {
     // New processes, because the heaps of the others have grown under the loads.
     showProgress(`Starting ${name} for the large tree …`);
-    const running = await start(nodes);
-    results.push({
-      ...turns[index]!,
-      tree: await measureTree(running, nodes).finally(running.close),
-    });
+    const tree = await withStarted(start(nodes), (running) => measureTree(running, nodes));
+    results.push({ ...turns[index]!, tree });
   }
   return results;
 }
 
-type Report = Awaited<ReturnType<typeof measure>>;
-type AllFigures = Awaited<ReturnType<typeof measureAll>>[number];
+type Report = Awaited<ReturnType<typeof measure>> & {
+  nodes?: number;
+  zooKeeperHeapMiB?: number | undefined;
+};
+type Result = Partial<Figures> & {
+  readonly service: string;
+  readonly tree?: Awaited<ReturnType<typeof measureTree>>;
+};
 
-function loadRows<Name extends LoadName>(name: Name): Row<Record<Name, LoadFigures>>[] {
-  const { operation, clients, outstanding } = loads[name];
-  const title = `${operation}/s, ${clients} clients with ${outstanding} outstanding`;
-  return describeLoad(title, (report) => report[name]);
-}
-
-const loneWriteRows: Row<Pick<Figures, 'loneWrite'>>[] = [
-  ['one setData alone, p50, ms', ({ loneWrite }) => loneWrite.p50Ms],
-  ['  mean, ms', ({ loneWrite }) => loneWrite.meanMs],
-  ['  p99, ms', ({ loneWrite }) => loneWrite.p99Ms],
-  ['  one transaction at the orderers, p50, ms', ({ loneWrite }) => loneWrite.orderingP50Ms],
-  ['  at the fastest orderer, p50, ms', ({ loneWrite }) => loneWrite.fastestOrdererP50Ms],
-  ['  added to that of the orderers, ms', ({ loneWrite }) => loneWrite.addedP50Ms],
-];
-
-function allRows(nodes: number, hasSnapshot: boolean): Row<AllFigures>[] {
-  const source = hasSnapshot ? 'a snapshot' : 'block 0';
+function listRows(nodes: number, { tree }: Result) {
+  const source = tree?.secondGateway?.hasSnapshot ? 'a snapshot' : 'block 0';
   return [
-    ...loadNames.flatMap(loadRows),
-    ...loneWriteRows,
-    [`lock hand-over beyond ${holderTimeoutMs / 1000} s, p50, ms`, (each) => each.handOver.p50Ms],
-    ['  at most, ms', ({ handOver }) => handOver.maxMs],
-    [
-      `${nodes.toLocaleString('en')} nodes of ${nodeData.length} bytes, MiB of one process`,
-      ({ tree }) => tree.residentMiB,
-    ],
-    ['  MiB of all processes', ({ tree }) => tree.totalResidentMiB],
-    ['  created per second', ({ tree }) => tree.createdPerSecond],
-    [
-      `  start of a second gateway from ${source}, s`,
-      ({ tree }) => tree.secondGateway?.readySeconds,
-    ],
-    ['  MiB of that gateway', ({ tree }) => tree.secondGateway?.residentMiB],
+    ...loadNames.flatMap((name) => {
+      const { operation, clients, outstanding } = loads[name];
+      const title = `${operation}/s, ${clients} clients with ${outstanding} outstanding`;
+      return rowsOf((result: Result) => result[name], { ...loadTitles(title), ...latencyTitles });
+    }),
+    ...rowsOf(({ loneWrite }: Result) => loneWrite, {
+      ...latencyTitles,
+      p50Ms: 'one setData alone, p50, ms',
+      orderingP50Ms: '  one transaction at the orderers, p50, ms',
+      fastestOrdererP50Ms: '  at the fastest orderer, p50, ms',
+      addedP50Ms: '  added to that of the orderers, ms',
+    }),
+    ...rowsOf(({ handOver }: Result) => handOver, {
+      p50Ms: `lock hand-over beyond ${holderTimeoutMs / 1000} s, p50, ms`,
+      maxMs: '  at most, ms',
+    }),
+    ...rowsOf(({ tree }: Result) => tree, {
+      residentMiB: `${formatCount(nodes)} nodes of ${nodeData.length} bytes, MiB of one process`,
+      totalResidentMiB: '  MiB of all processes',
+      createdPerSecond: '  created per second',
+    }),
+    ...rowsOf(({ tree }: Result) => tree?.secondGateway, {
+      readySeconds: `  start of a second gateway from ${source}, s`,
+      residentMiB: '  MiB of that gateway',
+    }),
   ];
 }
 
@@ -189,48 +209,23 @@ function describe(report: Report): Text {
     ['run', `coordination, 1 gateway, ${orderers}, writers ${report.writers}, sync`],
     ['load', `${dataBytes}-byte nodes, ${timing}`],
   ];
-  if (!('nodes' in report))
-    return {
-      lines,
-      table: compareServices([...loadRows('writes'), ...loneWriteRows], report.results),
-    };
-  const { nodes, zooKeeperHeapMiB: heap, results } = report;
+  const { nodes = 0, zooKeeperHeapMiB: heap, results } = report;
   if (heap)
     lines.push(['ZooKeeper', `3 servers, with at most ${heap} MiB of heap for the large tree`]);
-  const rows = allRows(nodes, results[0]?.tree.secondGateway?.hasSnapshot === true);
-  return { lines, table: compareServices(rows, results) };
+  return { lines, table: compareServices<Result>(listRows(nodes, results[0]!), results) };
 }
 
-export const coordinationCommand = subcommand('coordination', {
-  description: 'measure reads, writes, lock hand-over and memory of the coordination service',
-  examples: [
-    'verbatim bench coordination --rounds 1 --nodes 100000',
-    'verbatim bench coordination --compare-zookeeper /usr/share/zookeeper/bin/zkServer.sh',
-    'verbatim bench coordination --writes --rounds 5 --duration 1',
-  ],
+export const coordinationCommand = subcommand(
+  'coordination',
+  {
+    description: 'measure reads, writes, lock hand-over and memory of the coordination service',
+    examples: [
+      'verbatim bench coordination --rounds 1 --nodes 100000',
+      'verbatim bench coordination --compare-zookeeper /usr/share/zookeeper/bin/zkServer.sh',
+      'verbatim bench coordination --writes --rounds 5 --duration 1',
+    ],
+    options: coordinationOptions,
+  },
   measure,
   describe,
-})
-  .option(
-    '--compare-zookeeper <path>',
-    'measure three servers of this `zkServer.sh` in turns with the gateway and its orderers',
-  )
-  .option('--duration <seconds>', 'length of each measurement', durationSeconds, 5)
-  .option(
-    '--warmup <seconds>',
-    'length of each load before the first round',
-    integerParser(0, 3600),
-    defaultWarmupSeconds,
-  )
-  .addOption(roundsOption().default(3))
-  .option(
-    '--nodes <number>',
-    `nodes of ${nodeData.length} bytes for the memory measurement, which runs once after the rounds`,
-    integerParser(1, 10_000_000),
-    1_000_000,
-  )
-  .option('--writes', 'only setData by one client and by 64')
-  .addOption(faultModelOption().default('byzantine'))
-  .addOption(writersOption().default('listed'))
-  .addOption(sizeOption('size of the nodes that are read and written').default(nodeData.length))
-  .hook('preAction', rejectOtherOptions);
+).hook('preAction', rejectOtherOptions);

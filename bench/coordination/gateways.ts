@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { finishStart } from '../harness/closing.ts';
 import {
   environmentWithout,
   type RunningService,
@@ -10,6 +10,7 @@ import {
   waitUntil,
 } from '../harness/servers.ts';
 import { ownBuild } from '../rest/build.ts';
+import type { NetworkOptions } from '../rest/conditions.ts';
 import { type BenchNetwork, serverPids, startBenchNetwork } from '../rest/network.ts';
 import { isServing } from './zookeeper.ts';
 
@@ -19,23 +20,17 @@ export type CoordinationService = RunningService & { readonly orderers?: BenchNe
 /** All gateways of a network share it. */
 const snapshotFolderOf = ({ home }: BenchNetwork): string => join(home.path, 'snapshots');
 
-export type OrdererOptions = {
-  readonly faultModel: FaultModelName;
-  readonly writers: 'anyone' | 'listed';
-};
+export type OrdererOptions = Pick<NetworkOptions, 'faultModel' | 'writers'>;
 
 /** Durable orderers that tolerate one fault, and one gateway. */
 export async function startWithGateway(options: OrdererOptions): Promise<CoordinationService> {
   const { faultModel, writers } = options;
   const orderers = await startBenchNetwork({ faultModel, writers, durability: 'sync' });
   const { close } = orderers;
-  try {
+  return finishStart(orderers, async () => {
     const { port, pid } = await startGateway(orderers, 1);
     return { ports: [port], pids: [...serverPids(orderers.network), pid], orderers, close };
-  } catch (error) {
-    await close();
-    throw error;
-  }
+  });
 }
 
 /** Runs `verbatim coordination start` as the unit and the image do. Resolves when the gateway is ready. */

@@ -4,7 +4,7 @@ import { Failure } from '../../base/failure.ts';
 import { opcodes, readPartHeader } from '../../coordination/wire/protocol.ts';
 import { JuteReader } from '../../ledger/coordination/jute.ts';
 import { medianOf } from '../harness/contest.ts';
-import { showProgress } from '../harness/report.ts';
+import { formatCount, showProgress } from '../harness/report.ts';
 import { residentBytes, startClock, sum } from '../harness/usage.ts';
 import type { BenchNetwork } from '../rest/network.ts';
 import { encodeCreates, encodeSync } from './frames.ts';
@@ -19,7 +19,7 @@ const residentMiB = (pid: number): number => Math.round(residentBytes(pid) / 2 *
 
 export async function measureTree({ ports, pids, orderers }: CoordinationService, nodes: number) {
   const connections = await Promise.all(ports.map((port) => SessionConnection.open(port)));
-  const readClock = startClock([]);
+  const readClock = startClock();
   await createNodes(connections[0]!, nodes);
   const createdPerSecond = Math.round(nodes / readClock().seconds);
   for (const connection of connections) {
@@ -41,7 +41,7 @@ export async function measureTree({ ports, pids, orderers }: CoordinationService
 
 async function measureSecondGateway(orderers: BenchNetwork) {
   showProgress('Starting a second gateway …');
-  const readClock = startClock([]);
+  const readClock = startClock();
   const { pid } = await startGateway(orderers, 2);
   return { readySeconds: readClock().seconds, residentMiB: residentMiB(pid) };
 }
@@ -54,7 +54,7 @@ async function createNodes(connection: SessionConnection, nodes: number): Promis
       const length = Math.min(nodesPerParent, nodes - requested);
       const children = Array.from({ length: length - 1 }, (_, index) => `${parent}/node-${index}`);
       requested += length;
-      showProgress(`Creating nodes: ${requested.toLocaleString('en')} …`);
+      showProgress(`Creating nodes: ${formatCount(requested)} …`);
       const reply = await connection.request(encodeCreates([parent, ...children]));
       // If one part of a `multi` fails, all its results are errors.
       if (readPartHeader(new JuteReader(reply)) === opcodes.error)

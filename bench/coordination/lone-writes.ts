@@ -4,30 +4,16 @@
  * the same compiled code.
  */
 
-import { apiPort, type Network } from '../../cli/network/home.ts';
 import { Histogram } from '../harness/histogram.ts';
-import { clientEnvelopes } from '../rest/load.ts';
-import { createSubmissionSender, prepareSubmission } from '../rest/submissions.ts';
+import { openSubmitter } from '../rest/load.ts';
 import type { CoordinationService } from './gateways.ts';
 import { openClients } from './loads.ts';
-
-export type LoneWriteFigures = {
-  readonly p50Ms: number;
-  readonly meanMs: number;
-  readonly p99Ms: number;
-  /** Until a transaction is certified, with all orderers in turn, as in `--one-in-flight`. */
-  readonly orderingP50Ms?: number;
-  /** The same at the orderer that is fastest, usually the primary. */
-  readonly fastestOrdererP50Ms?: number;
-  /** `p50Ms` less `orderingP50Ms`. */
-  readonly addedP50Ms?: number;
-};
 
 /** A client of one server, with one request at a time. */
 type Writer = {
   readonly latencies: Histogram;
   /** Work before a request that is not part of its time. */
-  prepare?(): void;
+  renew?(): void;
   write(): Promise<unknown>;
   close(): Promise<void> | void;
 };
@@ -41,7 +27,7 @@ export async function measureLoneWrites(
   warmupSeconds: number,
   seconds: number,
   dataBytes: number,
-): Promise<LoneWriteFigures> {
+) {
   const network = orderers?.network;
   const request = { operation: 'setData', dataBytes } as const;
   const clients = (await openClients(ports, ports.length, 'lone', request)).map(
@@ -51,19 +37,29 @@ export async function measureLoneWrites(
       close: () => connection.close(),
     }),
   );
-  const submitters = network?.orderers.map((id) => openSubmitter(network, id, dataBytes)) ?? [];
+  const submitters =
+    network?.orderers.map(
+      (id): Writer => ({
+        latencies: new Histogram(),
+        ...openSubmitter(network, id, dataBytes + envelopeOverheadBytes),
+      }),
+    ) ?? [];
   const groups = [clients, submitters].filter((group) => group.length > 0);
   await writeInTurns(groups, warmupSeconds);
   for (const { latencies } of groups.flat()) latencies.counts.fill(0);
   await writeInTurns(groups, seconds);
   await Promise.all(groups.flat().map((writer) => writer.close()));
   const figures = combineLatencies(clients).figures();
-  if (network === undefined) return figures;
   const orderingP50Ms = combineLatencies(submitters).percentile(0.5);
   const mediansMs = submitters.map(({ latencies }) => latencies.percentile(0.5));
-  const fastestOrdererP50Ms = Math.min(...mediansMs.filter((ms) => ms > 0));
-  const addedP50Ms = figures.p50Ms - orderingP50Ms;
-  return { ...figures, orderingP50Ms, fastestOrdererP50Ms, addedP50Ms };
+  const ofOrderers = network && {
+    /** Until a transaction is certified, with all orderers in turn, as in `--one-in-flight`. */
+    orderingP50Ms,
+    /** The same at the orderer that is fastest, usually the primary. */
+    fastestOrdererP50Ms: Math.min(...mediansMs.filter((ms) => ms > 0)),
+    addedP50Ms: figures.p50Ms - orderingP50Ms,
+  };
+  return { ...figures, ...ofOrderers };
 }
 
 /** The groups alternate until each has had `seconds`. Its writers take turns in its slices. */
@@ -77,7 +73,7 @@ export async function writeInTurns(groups: readonly Writer[][], seconds: number)
 async function writeSlice(writer: Writer): Promise<void> {
   const endMs = performance.now() + sliceMs;
   while (performance.now() < endMs) {
-    writer.prepare?.();
+    writer.renew?.();
     await writer.latencies.time(writer.write);
   }
 }
@@ -86,16 +82,4 @@ function combineLatencies(writers: readonly Writer[]): Histogram {
   const all = new Histogram();
   for (const { latencies } of writers) all.add(latencies);
   return all;
-}
-
-function openSubmitter(network: Network, id: number, dataBytes: number): Writer {
-  const envelopes = clientEnvelopes(network, dataBytes + envelopeOverheadBytes);
-  const request = prepareSubmission(envelopes.createList());
-  const sender = createSubmissionSender([apiPort(network, id)]);
-  return {
-    latencies: new Histogram(),
-    prepare: () => envelopes.renewList(request.body),
-    write: () => sender.sendUntilConfirmed(request),
-    close: () => sender.stop(),
-  };
 }

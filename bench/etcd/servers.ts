@@ -4,6 +4,7 @@ import { findFreeBasePort, restPorts } from '../../cli/machine/ports.ts';
 import {
   environmentWithout,
   findProgram,
+  isHealthy,
   type Program,
   type RunningService,
   type Server,
@@ -12,7 +13,6 @@ import {
 import { startInHome } from '../harness/temporary-home.ts';
 
 const ids = [1, 2, 3];
-const healthTimeoutMs = 60_000;
 const environment = environmentWithout(/^ETCD_/);
 
 /** Throws a Failure unless `path` is an executable that reports a version of etcd. */
@@ -24,10 +24,11 @@ export function findEtcd(option: string, path: string): Promise<Program> {
 export function startEtcd({ file }: Program): Promise<RunningService> {
   return startInHome(async (home) => {
     const basePort = await findFreeBasePort(ids.length);
+    const ports = ids.map((id) => restPorts(basePort, id)[0]!);
     const urlsOf = (id: number) =>
       restPorts(basePort, id).map((port) => `http://127.0.0.1:${port}`);
     const servers = ids.map((id): Server => {
-      const [clientUrl = '', peerUrl] = urlsOf(id);
+      const [clientUrl, peerUrl] = urlsOf(id);
       const settings = {
         name: `server${id}`,
         'data-dir': 'data',
@@ -43,16 +44,10 @@ export function startEtcd({ file }: Program): Promise<RunningService> {
         executable: file,
         args: Object.entries(settings).map(([name, value]) => `--${name}=${value}`),
         environment,
-        isReady: () => isHealthy(clientUrl),
+        // Until the server has a leader and can write, the status is 503.
+        isReady: () => isHealthy(ports[id - 1]!, '/health'),
       };
     });
-    const ports = ids.map((id) => restPorts(basePort, id)[0]!);
     return { ports, pids: await startServers(home, servers), close: home.close };
   });
-}
-
-/** True if the server has a leader and can write. */
-async function isHealthy(url: string): Promise<boolean> {
-  const response = await fetch(`${url}/health`, { signal: AbortSignal.timeout(healthTimeoutMs) });
-  return ((await response.json()) as { readonly health: string }).health === 'true';
 }

@@ -12,20 +12,20 @@ import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { joinParts, loadPart, measureContest, type Target } from '../harness/contest.ts';
 import { type ChannelHost, measureIdleChannels } from '../harness/idle.ts';
 import { withLoad } from '../harness/load-processes.ts';
-import type { LoadFigures, Timing } from '../harness/measure.ts';
+import { type LoadFigures, latencyTitles, loadTitles, type Timing } from '../harness/measure.ts';
 import {
   compareServices,
   formatCount,
   type Line,
-  type Row,
+  rowsOf,
   showProgress,
   type Text,
 } from '../harness/report.ts';
-import { findExecutable, waitUntil } from '../harness/servers.ts';
+import { findExecutable, isHealthy, waitUntil } from '../harness/servers.ts';
 import { withHome } from '../harness/temporary-home.ts';
 import { startClock, sum } from '../harness/usage.ts';
-import { ordererCountOf } from '../rest/network.ts';
-import { type KindToAll, type LoadKind, loadKindsOf, planBroadcasts, type Turn } from './load.ts';
+import { ordererCountOf } from '../rest/conditions.ts';
+import { type LoadKind, loadKindsOf, planBroadcasts, type Turn } from './load.ts';
 import { createNetwork, hostOrderers } from './network.ts';
 
 export type FabricOptions = {
@@ -100,8 +100,7 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
   }, keep);
 }
 
-type FiguresByKind = Record<Exclude<LoadKind, KindToAll>, LoadFigures> &
-  Partial<Record<KindToAll, LoadFigures>>;
+type FiguresByKind = Partial<Record<LoadKind, LoadFigures>>;
 
 /** The warm-up is that of each load. */
 async function measureLoads(
@@ -122,29 +121,30 @@ async function measureLoads(
 
 type Report = Awaited<ReturnType<typeof measureFabric>>;
 
+type Result = Report['results'][number];
+
+const titles: Record<LoadKind, string> = {
+  stream: 'many on a stream',
+  'stream-all': 'many on a stream to each orderer',
+  gateway: 'a stream for each, to all orderers',
+  'gateway-one': 'a stream for each, to one orderer',
+  single: 'one at a time, until delivery',
+};
+
 export function describeFabric({ channels, results }: Report): Text {
-  type Rows = readonly Row<Report['results'][number]>[];
-  const toAll: Rows = [
-    ['many on a stream to each orderer, tx/s', (report) => report['stream-all']!.perSecond],
-    ['  CPU, µs per tx', (report) => report['stream-all']!.cpuMicros],
-    ['a stream for each, to all orderers, tx/s', ({ gateway }) => gateway!.perSecond],
-    ['  CPU, µs per tx', ({ gateway }) => gateway!.cpuMicros],
-  ];
-  const rows: Rows = [
-    ['many on a stream, tx/s', ({ stream }) => stream.perSecond],
-    ['  CPU, µs per tx', ({ stream }) => stream.cpuMicros],
-    ...(results.every(({ gateway }) => gateway) ? toAll : []),
-    ['a stream for each, to one orderer, tx/s', (report) => report['gateway-one'].perSecond],
-    ['  CPU, µs per tx', (report) => report['gateway-one'].cpuMicros],
-    ['  of the busiest thread', (report) => report['gateway-one'].busiestThreadMicros],
-    ['one at a time, p50 until delivery, ms', ({ single }) => single.p50Ms],
-    ['  CPU, µs per tx', ({ single }) => single.cpuMicros],
-  ];
-  const idle: Rows = [
-    ['an idle channel more, % of a core', ({ idleChannel }) => idleChannel!.cpuPercent],
-    ['  memory, MiB', ({ idleChannel }) => idleChannel!.mebibytes],
-    [`  restart of one with ${channels} more, s`, ({ idleChannel }) => idleChannel!.restartSeconds],
-    ['  of all at once, s', ({ idleChannel }) => idleChannel!.restartAllSeconds],
+  const rows = [
+    ...Object.entries(titles).flatMap(([kind, title]) =>
+      rowsOf((result: Result) => result[kind as LoadKind], {
+        ...loadTitles(`${title}, tx/s`),
+        ...(kind === 'single' && latencyTitles),
+      }),
+    ),
+    ...rowsOf(({ idleChannel }: Result) => idleChannel, {
+      cpuPercent: 'an idle channel more, % of a core',
+      mebibytes: '  memory, MiB',
+      restartSeconds: `  start of one orderer with ${channels} more, s`,
+      restartAllSeconds: '  of all at once, s',
+    }),
   ];
   const lines = results
     .filter(({ signedLate }) => signedLate > 0)
@@ -154,13 +154,7 @@ export function describeFabric({ channels, results }: Report): Text {
         `The load signed ${formatCount(signedLate)} transactions while ${service} was measured, which lowers its rates. Use a longer --warmup.`,
       ],
     );
-  return { lines, table: compareServices(channels > 0 ? [...rows, ...idle] : rows, results) };
-}
-
-async function isReady(port: number): Promise<boolean> {
-  const response = await fetch(`http://127.0.0.1:${port}/readyz`).catch(() => undefined);
-  await response?.body?.cancel();
-  return response?.ok === true;
+  return { lines, table: compareServices(rows, results) };
 }
 
 /**
@@ -178,11 +172,11 @@ export function measureStartSeconds(channelCount: number): Promise<number> {
     }
     showProgress(`Starting ${channelCount} channels …`);
     await host.stop();
-    const readClock = startClock([]);
+    const readClock = startClock();
     await host.launch();
     for (const id of network.orderers) {
       // `pids` throws if an orderer has exited.
-      const isDone = () => host.pids() && isReady(operationsPort(network, id));
+      const isDone = () => host.pids() && isHealthy(operationsPort(network, id), '/readyz');
       await waitUntil(`Orderer ${id} is not ready`, isDone);
     }
     return readClock().seconds;

@@ -6,16 +6,8 @@
  */
 import { promisify } from 'node:util';
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
-import {
-  bytesField,
-  concat,
-  getBytes,
-  getRepeatedBytes,
-  getUint,
-  textField,
-  uintField,
-} from '../../ledger/protobuf.ts';
-import { peerProto } from './peer-fields.ts';
+import { bytesField, concat, getBytes, getUint, uintField } from '../../ledger/protobuf.ts';
+import { encodeMessage, readMessage } from '../../ledger/protobuf-messages.ts';
 
 /** protos.ChaincodeMessage.Type */
 const messageTypes = {
@@ -27,7 +19,9 @@ const messageTypes = {
   response: 13,
 } as const;
 
-const { ChaincodeID, ChaincodeInput, ChaincodeMessage, PutState, Response } = peerProto;
+/** The numbers of protobuf fields that only chaincodes use. */
+const ChaincodeMessage = { type: 1, payload: 3, txid: 4, channelId: 7 };
+const PutState = { key: 1, value: 2 };
 
 /** The next step of the transaction that this message of the peer belongs to. Undefined for other messages. */
 function answer(message: Uint8Array): Uint8Array | undefined {
@@ -41,14 +35,14 @@ function answer(message: Uint8Array): Uint8Array | undefined {
     ]);
   switch (getUint(message, ChaincodeMessage.type)) {
     case messageTypes.transaction: {
-      const [key, value] = getRepeatedBytes(payload, ChaincodeInput.args);
+      const [key, value] = readMessage('ChaincodeInput', payload).args;
       if (key === undefined || value === undefined)
         return reply(messageTypes.error, Buffer.from('the chaincode needs a key and a value'));
       const fields = [bytesField(PutState.key, key), bytesField(PutState.value, value)];
       return reply(messageTypes.putState, ...fields);
     }
     case messageTypes.response:
-      return reply(messageTypes.completed, uintField(Response.status, 200));
+      return reply(messageTypes.completed, encodeMessage('Response', { status: 200 }));
     case messageTypes.error:
       return reply(messageTypes.error, payload);
     default:
@@ -60,7 +54,7 @@ function answer(message: Uint8Array): Uint8Array | undefined {
 export async function serveChaincode(port: number, packageId: string) {
   const registration = concat([
     uintField(ChaincodeMessage.type, messageTypes.register),
-    bytesField(ChaincodeMessage.payload, textField(ChaincodeID.name, packageId)),
+    bytesField(ChaincodeMessage.payload, encodeMessage('ChaincodeID', { name: packageId })),
   ]);
   const connect = (stream: ServerDuplexStream<Uint8Array, Uint8Array>): void => {
     stream.write(registration);

@@ -21,12 +21,23 @@ import {
   textField,
 } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
+import { encodeMessage as encodeProtobuf } from '../../ledger/protobuf-messages.ts';
 import { encodeMessage, GrpcConnection } from '../harness/grpc-connection.ts';
 import type { Load, Results } from '../harness/load.ts';
-import type { LoadPlans } from '../harness/load-processes.ts';
-import { peerProto } from './peer-fields.ts';
 
-export type GatewayPlan = {
+/**
+ * The numbers of protobuf fields that only a peer's clients use. The three requests of the Gateway have the same
+ * layout, in which `content` is the proposal, the transaction, or the identity of the client.
+ */
+const peerProto = {
+  ChannelHeader: { extension: 7 },
+  ChaincodeHeaderExtension: { chaincodeId: 2 },
+  Request: { transactionId: 1, channelId: 2, content: 3 },
+  EndorseResponse: { preparedTransaction: 1 },
+  CommitStatusResponse: { result: 1, blockNumber: 2 },
+};
+
+type GatewayPlan = {
   readonly port: number;
   readonly tlsRoot: Uint8Array;
   readonly channel: string;
@@ -45,18 +56,14 @@ const value = randomBytes(100);
 /** The peer does not answer for a transaction that the orderers have lost. */
 const commitTimeoutMs = 60_000;
 
-export const planGatewayLoad = (plan: GatewayPlan): LoadPlans => ({
-  module: import.meta.url,
-  plans: [plan],
-});
+export const planGatewayLoad = (plan: GatewayPlan) => ({ module: import.meta.url, plans: [plan] });
 
 /** Returns a function that runs one transaction, and resolves to the number of its block. */
 function createClient(plan: GatewayPlan, connection: GrpcConnection): () => Promise<number> {
   const { channel, chaincode, mspId, folder } = plan;
   const { certificate, signer } = loadAdministrator(mspId, folder);
   const creator = serializedIdentity(mspId, certificate);
-  const { EndorseRequest, EndorseResponse, SubmitRequest } = peerProto;
-  const { CommitStatusRequest, CommitStatusResponse } = peerProto;
+  const { Request, EndorseResponse, CommitStatusResponse } = peerProto;
   /** A SignedProposal and a SignedCommitStatusRequest have the fields of an envelope. */
   const sign = (message: Uint8Array) => encodeEnvelope(message, signer.sign(message));
   const call = (method: string, request: Uint8Array) =>
@@ -72,22 +79,23 @@ function createClient(plan: GatewayPlan, connection: GrpcConnection): () => Prom
   return async () => {
     const nonce = randomBytes(24);
     const txId = toHex(nodeCrypto.sha256(nonce, creator));
-    const fieldsFor = (request: { transactionId: number; channelId: number }, last: Uint8Array) =>
-      concat([textField(request.transactionId, txId), textField(request.channelId, channel), last]);
+    const requestWith = (content: Uint8Array) =>
+      concat([
+        textField(Request.transactionId, txId),
+        textField(Request.channelId, channel),
+        bytesField(Request.content, content),
+      ]);
 
     const proposal = sign(encodeProposal({ channel, txId, creator, nonce }, chaincode));
-    const proposed = bytesField(EndorseRequest.proposedTransaction, proposal);
-    const endorsed = await call('Endorse', fieldsFor(EndorseRequest, proposed));
+    const endorsed = await call('Endorse', requestWith(proposal));
 
     const envelope = getBytes(endorsed, EndorseResponse.preparedTransaction);
     const transaction = sign(getBytes(envelope, proto.Envelope.payload));
-    const prepared = bytesField(SubmitRequest.preparedTransaction, transaction);
-    await call('Submit', fieldsFor(SubmitRequest, prepared)).catch((error) => {
+    await call('Submit', requestWith(transaction)).catch((error) => {
       if (!plan.ignoresSubmitErrors) throw error;
     });
 
-    const identity = bytesField(CommitStatusRequest.identity, creator);
-    const status = await call('CommitStatus', sign(fieldsFor(CommitStatusRequest, identity)));
+    const status = await call('CommitStatus', sign(requestWith(creator)));
     const code = getUint(status, CommitStatusResponse.result);
     if (code !== 0) throw new Error(`the peer marked a transaction as invalid, with code ${code}`);
     return getUint(status, CommitStatusResponse.blockNumber);
@@ -99,22 +107,13 @@ function encodeProposal(
   headers: { channel: string; txId: string; creator: Uint8Array; nonce: Uint8Array },
   chaincode: string,
 ): Uint8Array {
-  const { ChaincodeID, ChaincodeInput, ChaincodeSpec, ChaincodeHeaderExtension } = peerProto;
-  const id = textField(ChaincodeID.name, chaincode);
-  const args = [
-    textField(ChaincodeInput.args, headers.txId),
-    bytesField(ChaincodeInput.args, value),
-  ];
-  const invocation = messageField(
-    peerProto.ChaincodeInvocationSpec.chaincodeSpec,
-    messageField(ChaincodeSpec.chaincodeId, id),
-    messageField(ChaincodeSpec.input, ...args),
-  );
-  const data = bytesField(peerProto.ChaincodeProposalPayload.input, invocation);
+  const chaincodeId = encodeProtobuf('ChaincodeID', { name: chaincode });
+  const chaincodeSpec = { chaincodeId, input: { args: [Buffer.from(headers.txId), value] } };
+  const data = encodeProtobuf('ChaincodeProposalPayload', { input: { chaincodeSpec } });
   const type = headerTypes.endorserTransaction;
   const plain = encodePayload({ ...headers, type, timestampMs: Date.now(), data });
   // Only a proposal has this extension of the channel header, so `encodePayload` does not write it.
-  const extension = messageField(ChaincodeHeaderExtension.chaincodeId, id);
+  const extension = messageField(peerProto.ChaincodeHeaderExtension.chaincodeId, chaincodeId);
   const header = getBytes(plain, proto.Payload.header);
   const extended = [
     messageField(

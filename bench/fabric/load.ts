@@ -14,18 +14,24 @@ import { broadcast, broadcastOnStreams, deliver } from './calls.ts';
 import { Envelopes } from './envelopes.ts';
 import { clientIdentity, isRaftNetwork } from './network.ts';
 
-const loadKinds = ['stream', 'stream-all', 'gateway', 'gateway-one', 'single'] as const;
-export type LoadKind = (typeof loadKinds)[number];
-
-/** These send each transaction to all orderers. */
-const kindsToAll = ['stream-all', 'gateway'] as const;
-export type KindToAll = (typeof kindsToAll)[number];
+/**
+ * A load is either a long stream with this many transactions without a response, or clients that open a stream for
+ * each transaction, as applications do through a gateway. Fabric's orderers process those of a stream one after the other.
+ */
+const loads = {
+  stream: { unansweredMax: 512, isToAll: false },
+  'stream-all': { unansweredMax: 3_000, isToAll: true },
+  gateway: { clients: 64, isToAll: true },
+  'gateway-one': { clients: 64, isToAll: false },
+  single: { clients: 1, isToAll: false },
+};
+export type LoadKind = keyof typeof loads;
 
 /** In a channel of type etcdraft the Gateway sends to one orderer, and Raft would order every copy. */
 export const loadKindsOf = (network: FabricNetwork): readonly LoadKind[] =>
-  isRaftNetwork(network)
-    ? loadKinds.filter((kind) => !kindsToAll.includes(kind as KindToAll))
-    : loadKinds;
+  (Object.keys(loads) as LoadKind[]).filter(
+    (kind) => !(loads[kind].isToAll && isRaftNetwork(network)),
+  );
 
 export type Turn = {
   readonly kind: LoadKind;
@@ -47,10 +53,6 @@ type Plan = {
 const presignedPerSecond = 14_000;
 /** A turn may be this many times as fast as the fastest earlier one of its kind. */
 const presignedReserve = 2;
-/** Transactions of a long stream without a response. Fabric's orderers process one after the other. */
-const unansweredMax = { stream: 512, 'stream-all': 3_000 };
-/** Applications that submit through one gateway at the same time. */
-const gatewayClients = 64;
 /** Maximum time until a transaction is delivered. */
 const orderTimeoutMs = 60_000;
 
@@ -80,7 +82,7 @@ export function openLoad(
     results.signedLate += count;
   });
   envelopes.presign(presignedCount);
-  const perSecondMax = { stream: 0, 'stream-all': 0, gateway: 0, 'gateway-one': 0, single: 0 };
+  const perSecondMax: Partial<Record<LoadKind, number>> = {};
   let turn: { readonly kind: LoadKind; readonly startMs: number; readonly takenBefore: number };
   const tlsRoot = readFileSync(ordererTlsRoot(network.home));
   const connect = (id: number) => new GrpcConnection(ordererPort(network, id), tlsRoot);
@@ -95,7 +97,7 @@ export function openLoad(
     waitUntil('Accepted transactions are not delivered', () => delivered >= count, orderTimeoutMs);
 
   /** Submits each transaction on a new stream to each of these orderers, as Fabric's Gateway does. */
-  const runClient = async (targets: readonly GrpcConnection[], awaitsBlock = false) => {
+  const runClient = async (targets: readonly GrpcConnection[], awaitsBlock: boolean) => {
     while (!isStopping) {
       const [message, startMs] = [envelopes.take(1), performance.now()];
       const block =
@@ -111,15 +113,12 @@ export function openLoad(
   };
 
   const startClients = (kind: LoadKind, peers: readonly GrpcConnection[][]): Promise<void>[] => {
-    const all = peers[0]!;
-    if (kind === 'stream' || kind === 'stream-all') {
-      const targets = kind === 'stream' ? all.slice(0, 1) : all;
-      return [broadcastOnStreams(targets, envelopes, unansweredMax[kind], () => isStopping)];
-    }
-    if (kind === 'single') return [runClient(all.slice(0, 1), true)];
-    const targets = kind === 'gateway' ? peers : peers.map((each) => each.slice(0, 1));
-    return Array.from({ length: gatewayClients }, (_, client) =>
-      runClient(targets[client % targets.length]!),
+    const load = loads[kind];
+    const targets = load.isToAll ? peers : peers.map((each) => each.slice(0, 1));
+    if ('unansweredMax' in load)
+      return [broadcastOnStreams(targets[0]!, envelopes, load.unansweredMax, () => isStopping)];
+    return Array.from({ length: load.clients }, (_, client) =>
+      runClient(targets[client % targets.length]!, kind === 'single'),
     );
   };
 
@@ -128,7 +127,7 @@ export function openLoad(
       const isNewChain = chain !== lastChain;
       lastChain = chain;
       if (isNewChain) envelopes.restart();
-      envelopes.presign(Math.ceil(presignedReserve * perSecondMax[kind] * seconds));
+      envelopes.presign(Math.ceil(presignedReserve * (perSecondMax[kind] ?? 0) * seconds));
       const peers = Array.from({ length: connectionCount }, () => network.orderers.map(connect));
       connections = [...peers.flat(), connect(1)];
       const onDelivery = (count: number): void => {
@@ -160,7 +159,7 @@ export function openLoad(
       isStopping = true;
       const { kind, startMs, takenBefore } = turn;
       const perSecond = (1000 * (envelopes.taken - takenBefore)) / (performance.now() - startMs);
-      perSecondMax[kind] = Math.max(perSecondMax[kind], perSecond);
+      perSecondMax[kind] = Math.max(perSecondMax[kind] ?? 0, perSecond);
       await Promise.all(clients);
       await waitForDelivery(envelopes.taken);
       for (const connection of connections) connection.close();

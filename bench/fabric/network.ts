@@ -31,7 +31,6 @@ import { metaPolicy } from '../../ledger/fabric/encode-policy.ts';
 import { faultModelPolicy, faultModelPolicyName } from '../../ledger/fabric/fault-model-policy.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { encodeMessage } from '../../ledger/protobuf-messages.ts';
-import type { ChannelHost } from '../harness/idle.ts';
 import { environmentWithout, requirePid } from '../harness/servers.ts';
 import type { TemporaryHome } from '../harness/temporary-home.ts';
 
@@ -80,10 +79,7 @@ export const isRaftNetwork = (network: FabricNetwork): boolean =>
   readConfig(network).consensus.type === 'etcdraft';
 
 /** The client that signs the transactions: its organisation and its MSP folder. */
-export function clientIdentity({ home, organisations }: FabricNetwork): {
-  mspId: string;
-  folder: string;
-} {
+export function clientIdentity({ home, organisations }: FabricNetwork) {
   const [organisation] = organisations;
   if (organisation === undefined || !('domain' in organisation)) throw new Error('no organisation');
   const root = certificatesFolder(home);
@@ -97,7 +93,7 @@ export async function hostOrderers(
   network: FabricNetwork,
   parent: string,
   { executable, workers, raftBatchTimeout }: HostOptions,
-): Promise<ChannelHost & { launch(): Promise<unknown> }> {
+) {
   const { orderers } = network;
   const folder = (id: number): string => join(parent, `orderer${id}`);
   for (const id of orderers) {
@@ -150,7 +146,7 @@ export async function hostOrderers(
       for (const supervisor of supervisors) await supervisor.waitUntilReady();
     },
     stop: (ids?: readonly number[]) => supervisors[0]!.stop(ids),
-    async addChannel(channel) {
+    async addChannel(channel: string) {
       await writeBlock(channel);
       supervisors.push(supervise(channel));
       return supervisors.at(-1)!.waitUntilReady();

@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { messageOf } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import {
   blockFile,
@@ -14,7 +15,6 @@ import {
 import { createdOrganisations, peerEnvironment } from '../../cli/fabric/peer-environment.ts';
 import { environmentWithout, startServers, waitUntil } from '../harness/servers.ts';
 import type { TemporaryHome } from '../harness/temporary-home.ts';
-import type { GatewayPlan } from './gateway-load.ts';
 import { chaincodePortOf, clientIdentity } from './network.ts';
 
 const chaincode = 'bench';
@@ -28,11 +28,7 @@ const isListening = (port: number): Promise<boolean> =>
   });
 
 /** The orderers must be running. Resolves with the processes of peer and chaincode, and the way to the Gateway. */
-export async function startPeer(
-  home: TemporaryHome,
-  network: FabricNetwork,
-  executable: string,
-): Promise<{ pids: number[]; plan: GatewayPlan }> {
+export async function startPeer(home: TemporaryHome, network: FabricNetwork, executable: string) {
   const organisation = createdOrganisations(network)[0]!;
   const [port, chaincodePort] = [organisation.peerPort, chaincodePortOf(organisation)];
   const folder = join(home.path, 'peer');
@@ -78,30 +74,23 @@ export async function startPeer(
     `--cafile=${ordererTlsRoot(network.home)}`,
   ];
   // New orderers of Fabric reject transactions until they have a leader.
-  await repeat(() =>
-    runPeer(...lifecycle, 'approveformyorg', ...definition, `--package-id=${packageId}`),
-  );
+  let refusal: string | undefined;
+  const isApproved = async (): Promise<boolean> => {
+    refusal = await runPeer(
+      ...lifecycle,
+      'approveformyorg',
+      ...definition,
+      `--package-id=${packageId}`,
+    ).then(() => undefined, messageOf);
+    return refusal === undefined;
+  };
+  await waitUntil(() => `${refusal}\nThe command still fails`, isApproved, commandTimeoutMs);
   await runPeer(...lifecycle, 'commit', ...definition);
   const tlsRoot = readFileSync(
     peerEnvironment(network, organisation, 'admin')['CORE_PEER_TLS_ROOTCERT_FILE']!,
   );
   const plan = { ...clientIdentity(network), port, tlsRoot, channel: network.channel, chaincode };
   return { pids, plan };
-}
-
-/** Runs the command until it succeeds. After the timeout, the Failure has its last error. */
-function repeat(runCommand: () => Promise<unknown>): Promise<void> {
-  let lastError = '';
-  const hasSucceeded = async (): Promise<boolean> => {
-    try {
-      await runCommand();
-      return true;
-    } catch (error) {
-      lastError = (error as Error).message;
-      return false;
-    }
-  };
-  return waitUntil(() => `${lastError}\nThe command still fails`, hasSucceeded, commandTimeoutMs);
 }
 
 /**

@@ -3,23 +3,23 @@
  * Our orderers and Fabric's own two kinds each get a network with one peer, and the same chaincode and clients.
  */
 import { join } from 'node:path';
-import { InvalidArgumentError, Option } from 'commander';
-import { integerParser } from '../../cli/terminal/output.ts';
+import { Option } from 'commander';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { loadPart, measureContest, type Service, withServices } from '../harness/contest.ts';
-import { describeLoad, type Timing } from '../harness/measure.ts';
-import { compareServices, type Text } from '../harness/report.ts';
+import { type LoadFigures, latencyTitles, loadTitles, type Timing } from '../harness/measure.ts';
+import { compareServices, rowsOf, type Text } from '../harness/report.ts';
 import { findProgram, type Program } from '../harness/servers.ts';
 import {
+  type Flags,
+  listOption,
   rejectOtherOptions,
   roundsOption,
   subcommand,
-  type TimingOptions,
   timingOf,
   timingOptions,
 } from '../harness/subcommand.ts';
 import { startInHome } from '../harness/temporary-home.ts';
-import { ordererCountOf } from '../rest/network.ts';
+import { ordererCountOf } from '../rest/conditions.ts';
 import { planGatewayLoad } from './gateway-load.ts';
 import { createNetwork, hostOrderers } from './network.ts';
 import { startPeer } from './peer.ts';
@@ -92,26 +92,23 @@ export async function measureThroughPeer(
   return clientCounts.map((clients, part) => ({ clients, results: results[part]! }));
 }
 
-type Options = TimingOptions & {
-  readonly fabricPrograms: string;
-  readonly clients: readonly number[];
-  readonly rounds: number;
-};
-
 export const defaultClientCounts = [1, 16, 256];
-/** With Fabric's sample settings, a Gateway serves 500 requests at a time. */
-const parseClientCount = integerParser(1, 500);
 
 export const describeClients = (count: number): string =>
   count === 1 ? 'one client' : `${count} clients`;
 
-function parseClientCounts(text: string): number[] {
-  const counts = text.split(',').map((each) => parseClientCount(each));
-  if (new Set(counts).size === counts.length) return counts;
-  throw new InvalidArgumentError('It has a number twice.');
-}
+const peerOptions = [
+  new Option(
+    '--fabric-programs <folder>',
+    "the folder with Fabric's `peer` and `orderer`",
+  ).makeOptionMandatory(),
+  // With Fabric's sample settings, a Gateway serves 500 requests at a time.
+  listOption('--clients <list>', 'numbers of concurrent clients', [1, 500], defaultClientCounts),
+  ...timingOptions({ duration: 3, warmup: 20 }),
+  roundsOption().default(3),
+] as const;
 
-async function measure(options: Options) {
+async function measure(options: Flags<typeof peerOptions>) {
   const { fabricPrograms, clients, rounds } = options;
   const programs = await findFabricPrograms('--fabric-programs', fabricPrograms);
   const loads = await measureThroughPeer(programs, clients, timingOf(options), rounds);
@@ -119,30 +116,24 @@ async function measure(options: Options) {
 }
 
 function describe({ peer, loads }: Awaited<ReturnType<typeof measure>>): Text {
-  const table = loads.flatMap(({ clients, results }) =>
-    compareServices(
-      describeLoad(`${describeClients(clients)}, tx/s`, (figures) => figures),
+  const table = loads.flatMap(({ clients, results }) => {
+    const titles = { ...loadTitles(`${describeClients(clients)}, tx/s`), ...latencyTitles };
+    return compareServices<(typeof results)[number]>(
+      rowsOf((figures: LoadFigures) => figures, titles),
       results,
-    ),
-  );
+    );
+  });
   return { lines: [['peer', `Fabric ${peer}`]], table };
 }
 
-export const peerCommand = subcommand('peer', {
-  description:
-    "measure the transactions that a peer of Hyperledger Fabric commits, with our orderers and with Fabric's own for BFT and Raft; this takes about five minutes",
-  examples: ['verbatim bench peer --fabric-programs fabric-samples/bin'],
-  options: [
-    new Option(
-      '--fabric-programs <folder>',
-      "the folder with Fabric's `peer` and `orderer`",
-    ).makeOptionMandatory(),
-    new Option('--clients <list>', 'numbers of concurrent clients, separated by commas')
-      .argParser(parseClientCounts)
-      .default(defaultClientCounts),
-    ...timingOptions({ duration: 3, warmup: 20 }),
-    roundsOption().default(3),
-  ],
+export const peerCommand = subcommand(
+  'peer',
+  {
+    description:
+      "measure the transactions that a peer of Hyperledger Fabric commits, with our orderers and with Fabric's own for BFT and Raft; this takes about five minutes",
+    examples: ['verbatim bench peer --fabric-programs fabric-samples/bin'],
+    options: peerOptions,
+  },
   measure,
   describe,
-}).hook('preAction', rejectOtherOptions);
+).hook('preAction', rejectOtherOptions);

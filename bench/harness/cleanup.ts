@@ -11,11 +11,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { findNodeProcesses, findRunningPid, signalPid } from '../../cli/machine/processes.ts';
 import { socketFolder } from '../../cli/network/home.ts';
 
-async function cleanUp(
-  home: string,
-  folderAction: string,
-  pidFiles: readonly string[],
-): Promise<void> {
+const [home, folderAction] = process.argv.slice(2);
+if (home && folderAction) {
+  const pidFiles = (await text(process.stdin)).split('\n').filter((line) => line !== '');
   const findProcesses = (): number[] => [
     ...findNodeProcesses(home),
     ...pidFiles.flatMap((file) => findRunningPid(file) ?? []),
@@ -24,14 +22,7 @@ async function cleanUp(
     for (const pid of pids) signalPid(pid, 'SIGKILL');
     await sleep(10);
   }
-  if (folderAction !== 'remove') return;
-  for (const folder of [home, `${home}.unfinished`, socketFolder(home)]) {
-    rmSync(folder, { recursive: true, force: true });
-  }
-}
-
-const [home, folderAction] = process.argv.slice(2);
-if (home && folderAction) {
-  const pidFiles = (await text(process.stdin)).split('\n').filter((line) => line !== '');
-  await cleanUp(home, folderAction, pidFiles);
+  if (folderAction === 'remove')
+    for (const folder of [home, `${home}.unfinished`, socketFolder(home)])
+      rmSync(folder, { recursive: true, force: true });
 }

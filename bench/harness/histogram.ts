@@ -21,9 +21,7 @@ function microsOf(bucket: number): number {
   return (bucket - shift * bucketsPerDoubling + 1) * 2 ** shift - 1;
 }
 
-type Summary = Readonly<Record<'p50' | 'p99' | 'max', number>>;
-
-export const describeSummary = ({ p50, p99, max }: Summary): string =>
+export const describeSummary = ({ p50, p99, max }: ReturnType<Histogram['summary']>): string =>
   `p50 ${p50} ms, p99 ${p99} ms, at most ${max} ms`;
 
 export class Histogram {
@@ -78,7 +76,7 @@ export class Histogram {
     return { p50Ms: this.percentile(0.5), meanMs: this.mean(), p99Ms: this.percentile(0.99) };
   }
 
-  summary(): Summary {
+  summary() {
     return { p50: this.percentile(0.5), p99: this.percentile(0.99), max: this.percentile(1) };
   }
 

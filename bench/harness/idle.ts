@@ -4,9 +4,6 @@ import type { Timing } from './measure.ts';
 import { showProgress } from './report.ts';
 import { residentBytes, startClock, sum } from './usage.ts';
 
-/** CPU time in percent of one core, and memory. */
-type IdleUsage = { readonly cpuPercent: number; readonly mebibytes: number };
-
 export type ChannelHost = {
   pids(): readonly number[];
   /** These two resolve when all orderers are ready in all their channels. */
@@ -23,8 +20,8 @@ export type ChannelHost = {
 const settleSecondsMin = 45;
 const warmupSecondsMin = 3;
 
-/** The usage of all these processes together. */
-export async function measureIdle(pids: readonly number[], timing: Timing): Promise<IdleUsage> {
+/** The CPU time of all these processes together, in percent of one core, and their memory. */
+export async function measureIdle(pids: readonly number[], timing: Timing) {
   showProgress(`Measuring idle orderers for ${timing.warmupSeconds + timing.seconds} s …`);
   await sleep(1000 * timing.warmupSeconds);
   const readClock = startClock(pids);
@@ -49,7 +46,7 @@ export async function measureIdleChannels(host: ChannelHost, count: number, timi
   const after = await measureIdle(pids, { ...timing, warmupSeconds });
   const restart = async (ids?: readonly number[]): Promise<number> => {
     await host.stop(ids);
-    const readClock = startClock([]);
+    const readClock = startClock();
     await host.start();
     return readClock().seconds;
   };

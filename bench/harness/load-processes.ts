@@ -2,6 +2,7 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { Failure } from '../../base/failure.ts';
+import { finishStart, withStarted } from './closing.ts';
 import { type Counts, Results } from './load.ts';
 import type { Call, Reply } from './load-generator.ts';
 import { confineToOneCore } from './one-core.ts';
@@ -14,16 +15,7 @@ export type LoadPlans = {
   readonly isOnOneCore?: boolean;
 };
 
-export type LoadProcesses = {
-  readonly pids: readonly number[];
-  start(variant?: unknown): Promise<unknown>;
-  /** The results of all processes since the last call. */
-  take(): Promise<Results>;
-  /** Returns what `Load.stop` returned in each process. */
-  stop(): Promise<unknown[]>;
-  /** Ends the processes. */
-  close(): Promise<unknown>;
-};
+export type LoadProcesses = Awaited<ReturnType<typeof startLoad>>;
 
 function startProcess() {
   const child = fork(new URL('load-generator.js', import.meta.url), { serialization: 'advanced' });
@@ -50,41 +42,31 @@ function startProcess() {
 }
 
 /** Resolves when all processes have prepared their load. The caller must close them. */
-export async function startLoad({ module, plans, isOnOneCore }: LoadPlans): Promise<LoadProcesses> {
+export async function startLoad({ module, plans, isOnOneCore }: LoadPlans) {
   const children = plans.map(startProcess);
   const pids = children.map(({ pid }) => pid);
   const callAll = (name: Call['name'], argument?: unknown) =>
     Promise.all(children.map((child) => child.call(name, argument)));
   const close = () => Promise.all(children.map((child) => child.close()));
-  try {
+  await finishStart({ close }, async () => {
     await Promise.all(children.map((child, i) => child.call('open', { module, plan: plans[i] })));
     if (isOnOneCore) confineToOneCore(pids);
-  } catch (error) {
-    await close();
-    throw error;
-  }
+  });
   return {
     pids,
-    start: (variant) => callAll('start', variant),
+    start: (variant?: unknown) => callAll('start', variant),
+    /** The results of all processes since the last call. */
     async take() {
       const all = new Results();
       for (const each of await callAll('take')) all.add(each as Counts);
       return all;
     },
+    /** Returns what `Load.stop` returned in each process. */
     stop: () => callAll('stop'),
     close,
   };
 }
 
 /** Calls `use` when all processes have prepared their load, and ends them afterwards. */
-export async function withLoad<T>(
-  plans: LoadPlans,
-  use: (load: LoadProcesses) => Promise<T>,
-): Promise<T> {
-  const load = await startLoad(plans);
-  try {
-    return await use(load);
-  } finally {
-    await load.close();
-  }
-}
+export const withLoad = <T>(plans: LoadPlans, use: (load: LoadProcesses) => Promise<T>) =>
+  withStarted(startLoad(plans), use);

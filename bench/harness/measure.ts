@@ -1,10 +1,10 @@
 /** Measures a service under load, after a warm-up. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../base/failure.ts';
-import { type Counts, Results } from './load.ts';
+import { Results } from './load.ts';
 import { type LoadPlans, type LoadProcesses, withLoad } from './load-processes.ts';
-import { formatCount, type Row, showProgress } from './report.ts';
-import { residentBytes, startClock, startThreadClock } from './usage.ts';
+import { formatCount, showProgress } from './report.ts';
+import { residentBytes, startClock, startThreadClocks } from './usage.ts';
 
 export type Timing = {
   /** Load before the measurement, while memory is allocated and code is compiled. */
@@ -12,46 +12,32 @@ export type Timing = {
   readonly seconds: number;
 };
 
-export type MeasureOptions = Timing & {
+type MeasureOptions = Timing & {
   /** For the progress line and for errors. */
   readonly name: string;
   /** The processes of the service. */
   readonly pids: readonly number[];
   /** For `Load.start`. */
   readonly variant?: unknown;
-  /** Called just before the clocks start, and just after they are read. The load runs meanwhile. */
-  onBoundary?(): Promise<void>;
+  /** Called just before the clocks start, and its result just after they are read. The load runs meanwhile. */
+  onStart?(): Promise<() => Promise<void>>;
 };
 
-export type Measurement = Counts & {
-  readonly seconds: number;
-  /** CPU µs of all processes of the service together. */
-  readonly cpuMicros: number;
-  readonly loadCpuMicros: number;
-  /** The part of `cpuMicros` that bounds the rate on any number of cores. */
-  readonly busiestThreadMicros?: number;
-  /** Maximum over all processes and the whole measurement. */
-  readonly residentBytes: number;
-  /** Growth of the process that grew most. */
-  readonly growthBytes: number;
-};
+export type Measurement = Awaited<ReturnType<typeof measureLoad>>;
 
 /** A cold service may need longer than a short measurement for its first reply. */
 const firstReplySecondsMax = 60;
 
 /** Starts the load, and stops it after the measurement. */
-export async function measureLoad(
-  load: LoadProcesses,
-  options: MeasureOptions,
-): Promise<Measurement> {
+export async function measureLoad(load: LoadProcesses, options: MeasureOptions) {
   const { name, pids, warmupSeconds, seconds } = options;
   showProgress(`${name}: preparing the load …`);
   await load.start(options.variant);
   await watch(load, warmupSeconds, `${name}: warming up`, []);
   await load.take();
-  await options.onBoundary?.();
+  const onEnd = await options.onStart?.();
   const [readClock, readLoadClock] = [startClock(pids), startClock(load.pids)];
-  const readThreadClock = startThreadClock(pids);
+  const readThreadClocks = startThreadClocks(pids);
   const bytesBefore = pids.map(residentBytes);
   const { results, bytesMax } = await watch(load, seconds, `${name}: measuring`, pids);
   while (results.transactions === 0) {
@@ -62,13 +48,17 @@ export async function measureLoad(
   }
   const measurement = {
     ...results,
+    // Its CPU time is that of all processes of the service together.
     ...readClock(),
     loadCpuMicros: readLoadClock().cpuMicros,
-    busiestThreadMicros: readThreadClock(),
+    /** The part of `cpuMicros` that bounds the rate on any number of cores. */
+    busiestThreadMicros: Math.max(0, ...readThreadClocks().map(({ cpuMicros }) => cpuMicros)),
+    /** Maximum over all processes and the whole measurement. */
     residentBytes: bytesMax,
+    /** Growth of the process that grew most. */
     growthBytes: Math.max(...pids.map((pid, index) => residentBytes(pid) - bytesBefore[index]!)),
   };
-  await options.onBoundary?.();
+  await onEnd?.();
   await load.stop();
   return measurement;
 }
@@ -87,7 +77,7 @@ export async function runLoad(
 }
 
 /** As `measureLoad`, with new load processes. */
-export const measurePlans = (plans: LoadPlans, options: MeasureOptions): Promise<Measurement> =>
+export const measurePlans = (plans: LoadPlans, options: MeasureOptions) =>
   withLoad(plans, (load) => measureLoad(load, options));
 
 /** Collects the results and the largest memory of the processes once a second, and shows progress. */
@@ -119,7 +109,7 @@ export function figuresOf({ transactions, latencies, ...usage }: Measurement) {
     perSecond: transactions / usage.seconds,
     cpuMicros: usage.cpuMicros / transactions,
     loadCpuMicros: usage.loadCpuMicros / transactions,
-    busiestThreadMicros: (usage.busiestThreadMicros ?? 0) / transactions,
+    busiestThreadMicros: usage.busiestThreadMicros / transactions,
     ...latencies.figures(),
     /** Of the largest process of the service. */
     residentMiB: usage.residentBytes / 2 ** 20,
@@ -127,15 +117,12 @@ export function figuresOf({ transactions, latencies, ...usage }: Measurement) {
   };
 }
 
-/** The rows of one load in a table of `compareServices`. The first has the rate. */
-export const describeLoad = <Report = LoadFigures>(
-  title: string,
-  read: (report: Report) => LoadFigures,
-): Row<Report>[] => [
-  [title, (report) => read(report).perSecond],
-  ['  CPU, µs for each', (report) => read(report).cpuMicros],
-  ['  the same, load generator', (report) => read(report).loadCpuMicros],
-  ['  p50, ms', (report) => read(report).p50Ms],
-  ['  mean, ms', (report) => read(report).meanMs],
-  ['  p99, ms', (report) => read(report).p99Ms],
-];
+/** The titles of the rows of one load in a table of `compareServices`. */
+export const loadTitles = (rate: string) => ({
+  perSecond: rate,
+  cpuMicros: '  CPU, µs for each',
+  loadCpuMicros: '  the same, load generator',
+  busiestThreadMicros: '  the same, busiest thread',
+});
+
+export const latencyTitles = { p50Ms: '  p50, ms', meanMs: '  mean, ms', p99Ms: '  p99, ms' };

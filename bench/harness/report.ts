@@ -21,13 +21,13 @@ export type Line = readonly [name: string, text: string];
 /** A report without `--json`. */
 export type Text = { readonly lines?: readonly Line[]; readonly table?: readonly object[] };
 
-/** Runs a benchmark, and prints its report. */
+/** Prints the report of a benchmark when it has ended. */
 export async function runAndPrint<Report>(
   { json }: { readonly json?: true },
-  measure: () => Promise<Report>,
+  measuring: Promise<Report>,
   describe: (report: Report) => Text,
 ): Promise<void> {
-  const report = roundNumbers(await measure().finally(() => showProgress('')));
+  const report = roundNumbers(await measuring.finally(() => showProgress('')));
   if (json) return printJson({ ...host, ...report });
   const { lines = [], table } = describe(report);
   const machine: Line = ['machine', `${host.machine}, load average ${host.load} before the start`];
@@ -52,14 +52,28 @@ export const formatNumber = (value: number | undefined, digits: number): string 
 export const formatRatio = (own: number | undefined, other: number | undefined): string =>
   formatNumber(own && other ? own / other : undefined, 2);
 
-export type Row<Figures> = readonly [name: string, read: (figures: Figures) => number | undefined];
+type Row<Result> = readonly [name: string, read: (result: Result) => number | undefined];
 
-/** A table with a column for each service, and the ratio of the first one to each other one. */
+/** A row for each of these members of what `read` finds in a result. */
+export const rowsOf = <Result, Figures>(
+  read: (result: Result) => Figures | undefined,
+  titles: { readonly [Name in keyof NoInfer<Figures>]?: string },
+): Row<Result>[] =>
+  (Object.keys(titles) as (keyof Figures)[]).map((name) => [
+    titles[name]!,
+    (result) => read(result)?.[name] as number | undefined,
+  ]);
+
+/**
+ * A table with a column for each service, and the ratio of the first one to each other one. It lacks the rows that
+ * were not measured.
+ */
 export function compareServices<Figures extends { readonly service: string }>(
   rows: readonly Row<Figures>[],
   results: readonly Figures[],
 ): Record<string, string>[] {
-  return rows.map(([measured, read]) => {
+  const measuredRows = rows.filter(([, read]) => read(results[0]!) !== undefined);
+  return measuredRows.map(([measured, read]) => {
     const cells: Record<string, string> = { measured };
     const own = read(results[0]!);
     for (const [index, figures] of results.entries()) {

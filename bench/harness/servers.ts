@@ -74,6 +74,16 @@ export async function startServers(
   return findPids();
 }
 
+const healthTimeoutMs = 60_000;
+
+/** True if the server on this port of this machine answers a request for this path with success. */
+export async function isHealthy(port: number, path: string): Promise<boolean> {
+  const signal = AbortSignal.timeout(healthTimeoutMs);
+  const response = await fetch(`http://127.0.0.1:${port}${path}`, { signal }).catch(() => {});
+  await response?.body?.cancel();
+  return response?.ok === true;
+}
+
 /** The process of a launched program. Throws a Failure with the end of its log if it has exited. */
 export function requirePid(name: string, folder: string): number {
   const pid = findRunningPid(pidFileIn(folder));

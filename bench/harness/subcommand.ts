@@ -1,36 +1,57 @@
 /** Defines the commands below `verbatim bench`, and the options that they share with it. */
 import { Command, type CommandUnknownOpts, InvalidArgumentError, Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
-import { exampleHelp, integerParser } from '../../cli/terminal/output.ts';
+import { exampleHelp, type FlagsOf, integerParser } from '../../cli/terminal/output.ts';
 import type { Timing } from './measure.ts';
 import { runAndPrint, type Text } from './report.ts';
 
-export type Scenario<Options, Report> = {
+declare const anyCommand: Command;
+
+/** The values that commander parses for this list of options. */
+export type Flags<Options> = Options extends readonly [
+  Option<infer Usage, infer Preset, infer Default, infer Parsed, infer IsMandatory, infer Choices>,
+  ...infer Others,
+]
+  ? FlagsOf<typeof anyCommand.addOption<Usage, Preset, Default, Parsed, IsMandatory, Choices>> &
+      Flags<Others>
+  : unknown;
+
+type Declaration<Options> = {
   readonly description: string;
   readonly examples: readonly string[];
-  readonly options?: readonly Option[];
-  measure(options: Options): Promise<Report>;
-  describe(report: Report): Text;
+  readonly options: Options;
 };
 
-/** The command also has `--json`. */
-export function subcommand<Options, Report>(name: string, scenario: Scenario<Options, Report>) {
-  const created = new Command(name)
-    .description(scenario.description)
-    .option('--json', 'print JSON')
-    .addHelpText('after', exampleHelp(...scenario.examples))
-    .action((_, command) => {
-      const options = optionsOf(command);
-      return runAndPrint(options, () => scenario.measure(options as Options), scenario.describe);
-    });
-  for (const option of scenario.options ?? []) created.addOption(option);
-  return created;
+export function declareCommand<const Options extends readonly Option[]>(
+  name: string,
+  { description, examples, options }: Declaration<Options>,
+  run: (flags: Flags<Options>) => Promise<void>,
+) {
+  const declared = new Command(name)
+    .description(description)
+    .addHelpText('after', exampleHelp(...examples))
+    .action((_, command) => run(optionsOf(command) as Flags<Options>));
+  for (const option of options) declared.addOption(option);
+  return declared;
+}
+
+export const jsonOption = new Option('--json', 'print JSON');
+
+/** A command that prints one report, as text or with `--json`. */
+export function subcommand<const Options extends readonly Option[], Report>(
+  name: string,
+  declaration: Declaration<Options>,
+  measure: (flags: Flags<Options>) => Promise<Report>,
+  describe: (report: Report) => Text,
+) {
+  const run = (flags: Flags<Options>) => runAndPrint(flags as object, measure(flags), describe);
+  return declareCommand(name, declaration, run).addOption(jsonOption);
 }
 
 /** `bench` parses the options before the name of a subcommand. Its defaults do not apply there. */
-export const optionsOf = (command: CommandUnknownOpts): Record<string, unknown> => ({
+const optionsOf = (command: CommandUnknownOpts): Record<string, unknown> => ({
   ...command.opts(),
-  ...givenOptions(command.parent!),
+  ...(command.parent && givenOptions(command.parent)),
   ...givenOptions(command),
 });
 
@@ -49,18 +70,34 @@ function givenOptions(command: CommandUnknownOpts): Record<string, unknown> {
   return Object.fromEntries(Object.entries(command.opts()).filter(isGiven));
 }
 
-export const positiveInteger = integerParser(1, 1_000_000);
+export const integerOption = <Usage extends string>(
+  usage: Usage,
+  about: string,
+  min = 1,
+  max = 1_000_000,
+) => new Option(usage, about).argParser(integerParser(min, max));
+
+/** Whole numbers, separated by commas. */
+export const listOption = <Usage extends string>(
+  usage: Usage,
+  about: string,
+  [min, max]: readonly [number, number],
+  defaults: readonly number[],
+) =>
+  new Option(usage, `${about}, separated by commas`)
+    .argParser((text): readonly number[] => text.split(',').map(integerParser(min, max)))
+    .default(defaults, defaults.join(','));
 
 const [secondsMin, secondsMax] = [0.1, 24 * 3600];
 
-export function durationSeconds(text: string): number {
+function parseSeconds(text: string): number {
   const seconds = /^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
   if (seconds >= secondsMin && seconds <= secondsMax) return seconds;
   throw new InvalidArgumentError(`It must be a number from ${secondsMin} to ${secondsMax}.`);
 }
 
-export const sizeOption = (about: string) =>
-  new Option('--size <bytes>', about).argParser(positiveInteger);
+export const sizeOption = (about = 'size of one envelope') =>
+  integerOption('--size <bytes>', about);
 
 export const writersOption = () =>
   new Option('--writers <policy>', 'anyone: signatures are not verified; listed: they are').choices(
@@ -69,22 +106,26 @@ export const writersOption = () =>
 
 export const defaultWarmupSeconds = 20;
 
-export type TimingOptions = { readonly duration: number; readonly warmup: number };
-
 export const roundsOption = (about = 'measure this often, and report medians') =>
-  new Option('--rounds <number>', about).argParser(integerParser(1, 100));
+  integerOption('--rounds <number>', about, 1, 100);
 
-export const timingOptions = (defaults: TimingOptions): Option[] => [
-  new Option('--duration <seconds>', 'length of a measurement')
-    .argParser(durationSeconds)
-    .default(defaults.duration),
-  new Option(
-    '--warmup <seconds>',
-    'length of the load before the first measurement, while V8 compiles',
-  )
-    .argParser(durationSeconds)
-    .default(defaults.warmup),
-];
+export const durationOption = (seconds: number) =>
+  new Option('--duration <seconds>', 'length of each measurement')
+    .argParser(parseSeconds)
+    .default(seconds);
+
+export const timingOptions = (defaults: TimingOptions) =>
+  [
+    durationOption(defaults.duration),
+    new Option(
+      '--warmup <seconds>',
+      'length of the load before the first measurement, while V8 compiles',
+    )
+      .argParser(parseSeconds)
+      .default(defaults.warmup),
+  ] as const;
+
+export type TimingOptions = { readonly duration: number; readonly warmup: number };
 
 export const timingOf = ({ warmup, duration }: TimingOptions): Timing => ({
   warmupSeconds: warmup,

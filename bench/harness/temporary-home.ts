@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { mkdtempSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { finishStart } from './closing.ts';
 
 export type TemporaryHome = {
   readonly path: string;
@@ -38,20 +39,15 @@ export async function startInHome<T>(
   });
   await once(cleanup, 'spawn');
   const exited = once(cleanup, 'exit');
-  const close = async (): Promise<void> => {
-    cleanup.stdin.end();
-    await exited;
+  const home: TemporaryHome = {
+    path,
+    addPidFile: (file) => void cleanup.stdin.write(`${file}\n`),
+    async close() {
+      cleanup.stdin.end();
+      await exited;
+    },
   };
-  try {
-    return await start({
-      path,
-      addPidFile: (file) => void cleanup.stdin.write(`${file}\n`),
-      close,
-    });
-  } catch (error) {
-    await close();
-    throw error;
-  }
+  return finishStart(home, () => start(home));
 }
 
 /** Calls `use` with a new folder, and closes the folder afterwards. */

@@ -9,13 +9,13 @@ const microsPerTick = 10_000;
 export const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 
 /** User and system time in µs, with a resolution of 10 ms. For one thread: `<pid>/task/<tid>`. */
-export function readCpuTime(pid: number | string): { cpuMicros: number; systemMicros: number } {
+export function readCpuTime(pid: number | string) {
   const [user = 0, system = 0] = readProcessStat(pid).slice(11, 13).map(Number);
   return { cpuMicros: (user + system) * microsPerTick, systemMicros: system * microsPerTick };
 }
 
 /** Returns a function that reads the time since this call, and the CPU time of these processes in it. */
-export function startClock(pids: readonly number[]): () => { seconds: number; cpuMicros: number } {
+export function startClock(pids: readonly number[] = []) {
   const readMicros = (): number => sum(pids.map((pid) => readCpuTime(pid).cpuMicros));
   const [startMs, startMicros] = [performance.now(), readMicros()];
   return () => ({
@@ -24,18 +24,29 @@ export function startClock(pids: readonly number[]): () => { seconds: number; cp
   });
 }
 
-/** Returns a function that reads the CPU µs of the busiest thread of these processes since this call. */
-export function startThreadClock(pids: readonly number[]): () => number {
-  const read = (): [string, number][] =>
-    pids
-      .flatMap((pid) =>
-        (attempt(() => readdirSync(`/proc/${pid}/task`)) ?? []).map((id) => `${pid}/task/${id}`),
-      )
-      // A thread may end at any time.
-      .map((thread) => [thread, attempt(() => readCpuTime(thread).cpuMicros) ?? 0]);
-  const atStart = new Map(read());
+/** The threads of these processes, with their CPU times. A thread may end at any time. */
+const readThreads = (pids: readonly number[]) =>
+  pids.flatMap((pid) =>
+    (attempt(() => readdirSync(`/proc/${pid}/task`)) ?? []).flatMap(
+      (tid) =>
+        attempt(() => ({
+          tid: Number(tid),
+          name: readFileSync(`/proc/${pid}/task/${tid}/comm`, 'utf8'),
+          ...readCpuTime(`${pid}/task/${tid}`),
+        })) ?? [],
+    ),
+  );
+
+/** Returns a function that reads the CPU time of each thread of these processes since this call. */
+export function startThreadClocks(pids: readonly number[]) {
+  const atStart = new Map(readThreads(pids).map((thread) => [thread.tid, thread]));
   return () =>
-    Math.max(0, ...read().map(([thread, micros]) => micros - (atStart.get(thread) ?? 0)));
+    readThreads(pids).map((thread) => {
+      const { cpuMicros = 0, systemMicros = 0 } = atStart.get(thread.tid) ?? {};
+      thread.cpuMicros -= cpuMicros;
+      thread.systemMicros -= systemMicros;
+      return thread;
+    });
 }
 
 /** Resident memory in bytes, including shared segments. */

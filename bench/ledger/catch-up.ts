@@ -7,20 +7,18 @@ import { join } from 'node:path';
 import { diskFolder } from '../../base/io/disk.ts';
 import { apiUrl, type Network } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
-import { integerParser } from '../../cli/terminal/output.ts';
 import { RemoteChain } from '../../client/remote-chain.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import type { NewBlock } from '../../ledger/store-interface.ts';
+import { withStarted } from '../harness/closing.ts';
 import { formatCount, showProgress, type Text } from '../harness/report.ts';
 import { waitUntil } from '../harness/servers.ts';
-import { subcommand } from '../harness/subcommand.ts';
+import { integerOption, sizeOption, subcommand } from '../harness/subcommand.ts';
 import { startClock, sum } from '../harness/usage.ts';
 import { timeDurableWrites } from '../rest/baseline.ts';
 import { type BenchNetwork, clientOf, createBenchNetwork, ordererPids } from '../rest/network.ts';
-import { appendAll, sizeOfBlock, writeLongChain } from './long-chain.ts';
-
-type Options = { readonly blocks: number; readonly perBlock: number; readonly size?: number };
+import { appendAll, type ChainShape, sizeOfBlock, writeLongChain } from './long-chain.ts';
 
 const sourceIds = [1, 2, 3];
 /** This orderer starts with block 0 only. */
@@ -28,15 +26,9 @@ const joiningId = 4;
 /** Bytes that a ledger writes at once. */
 const writeBytes = 3 << 19;
 
-async function measure(
-  { network, start }: BenchNetwork,
-  { blocks, perBlock, size = 300 }: Options,
-) {
-  const sample = await writeLongChain(network, sourceIds, {
-    blocks,
-    perBlock,
-    envelopeBytes: size,
-  });
+async function measure({ network, start }: BenchNetwork, shape: ChainShape) {
+  const { blocks } = shape;
+  const sample = await writeLongChain(network, sourceIds, shape);
   const blockBytes = sizeOfBlock(sample.at(-1)!);
   showProgress('Writing the same blocks from memory …');
   const written = await writeToLedger(network, sample);
@@ -44,7 +36,7 @@ async function measure(
   showProgress(`Fetching ${formatCount(blocks)} blocks …`);
   await start(sourceIds);
   const supervisor = supervise(network);
-  const readClock = startClock([]);
+  const readClock = startClock();
   await supervisor.launch([joiningId], { detached: false });
   const { fetchedPerSecond, fetch, give } = await measureFetch(network, blocks + 1);
   await supervisor.waitUntilReady([joiningId]);
@@ -92,13 +84,13 @@ function writeToPlainFile({ home }: Network, bytes: number): number {
  */
 async function measureFetch(network: Network, height: number) {
   const chain = new RemoteChain(apiUrl(network, joiningId), network.channel);
-  const pids = ordererPids({ network });
+  const pids = ordererPids(network);
   const startClocks = () => [startClock(pids.slice(0, -1)), startClock(pids.slice(-1))] as const;
   let [readSources, readJoining] = startClocks();
   let first = 0;
   await waitUntil(`Orderer ${joiningId} does not answer`, async () => {
     first = await chain.height(0).catch(() => 0);
-    return ordererPids({ network }) && first > 0;
+    return ordererPids(network) && first > 0;
   });
   // A short chain may be complete at the first answer. Then the start of the orderer counts, too.
   if (first < height) [readSources, readJoining] = startClocks();
@@ -129,17 +121,21 @@ function describe(report: Awaited<ReturnType<typeof measure>>): Text {
   };
 }
 
-const positiveInteger = integerParser(1, 100_000_000);
-
-export const catchUpCommand = subcommand('catch-up', {
-  description:
-    'measure how fast an orderer with an empty ledger fetches a long chain from the others',
-  examples: ['verbatim bench catch-up --blocks 100000'],
-  async measure(options: Options) {
-    const benchNetwork = await createBenchNetwork({ writers: 'anyone', durability: 'sync' });
-    return measure(benchNetwork, options).finally(benchNetwork.close);
+export const catchUpCommand = subcommand(
+  'catch-up',
+  {
+    description:
+      'measure how fast an orderer with an empty ledger fetches a long chain from the others',
+    examples: ['verbatim bench catch-up --blocks 100000'],
+    options: [
+      integerOption('--blocks <number>', 'number of blocks in the chain', 1, 1e8).default(100_000),
+      integerOption('--per-block <number>', 'envelopes per block', 1, 1e8).default(10),
+      sizeOption().default(300),
+    ],
   },
+  ({ blocks, perBlock, size }) =>
+    withStarted(createBenchNetwork({ writers: 'anyone', durability: 'sync' }), (created) =>
+      measure(created, { blocks, perBlock, envelopeBytes: size }),
+    ),
   describe,
-})
-  .option('--blocks <number>', 'number of blocks in the chain', positiveInteger, 100_000)
-  .option('--per-block <number>', 'envelopes per block', positiveInteger, 10);
+);

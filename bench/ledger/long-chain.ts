@@ -122,13 +122,12 @@ export function* generateBlocks(
   { channel, blocks, perBlock, envelopeBytes }: ChainShape & { readonly channel: string },
   sign: (metadata: Uint8Array, header: Uint8Array) => readonly BlockSignature[],
 ): Generator<NewBlock> {
-  const options = { channel, creator: randomBytes(124), size: envelopeBytes, perList: perBlock };
+  const options = { channel, creator: randomBytes(124), size: envelopeBytes };
   const generator = new EnvelopeGenerator(options);
-  const list = generator.createList();
+  const list = generator.createList(perBlock);
   let previousHash = first.headerHash;
   for (let number = first.number + 1; number <= blocks; number++) {
-    generator.renewList(list);
-    const envelopes = splitList(list) ?? [];
+    const envelopes = splitList(generator.renewList(list)) ?? [];
     const header = { number, previousHash, dataHash: hashData(sha256, envelopes) };
     const headerBytes = headerDer(header);
     const metadata = metadataValue(0, consenterMetadata({ sequence: number, timeMs: Date.now() }));

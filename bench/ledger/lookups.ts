@@ -7,14 +7,13 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskFolder } from '../../base/io/disk.ts';
-import { integerParser } from '../../cli/terminal/output.ts';
 import { identifierHeader } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import { describeSummary, Histogram } from '../harness/histogram.ts';
 import { formatCount, showProgress, type Text } from '../harness/report.ts';
-import { subcommand } from '../harness/subcommand.ts';
+import { integerOption, subcommand } from '../harness/subcommand.ts';
 import { withHome } from '../harness/temporary-home.ts';
 import { startClock, sum } from '../harness/usage.ts';
 import { appendAll, generateBlocks } from './long-chain.ts';
@@ -37,7 +36,7 @@ async function measure(folder: string, blocks: number) {
   const keys = Buffer.alloc(64 * blocks);
   const shape = { channel: 'main', blocks: blocks - 1, perBlock: 1, envelopeBytes: 300 };
   const chain = generateBlocks({ number: -1, headerHash: empty }, shape, () => randomSignatures);
-  const readFillClock = startClock([]);
+  const readFillClock = startClock();
   const newStore = await open();
   await appendAll(newStore, chain, ({ number, headerHash, envelopeIds }) => {
     keys.set(headerHash, 64 * number);
@@ -45,7 +44,7 @@ async function measure(folder: string, blocks: number) {
   });
   await newStore.close();
   const fillSeconds = readFillClock().seconds;
-  const readOpenClock = startClock([]);
+  const readOpenClock = startClock();
   const store = await open();
   const openSeconds = readOpenClock().seconds;
 
@@ -89,15 +88,20 @@ function describe({ blocks, latencyMs, ...report }: Awaited<ReturnType<typeof me
   };
 }
 
-export const lookupsCommand = subcommand('look-ups', {
-  description: 'measure how long the ledger takes to find a transaction or block in a long chain',
-  examples: ['verbatim bench look-ups --blocks 1000000'],
-  measure: ({ blocks }: { readonly blocks: number }) =>
-    withHome(({ path }) => measure(path, blocks)),
+export const lookupsCommand = subcommand(
+  'look-ups',
+  {
+    description: 'measure how long the ledger takes to find a transaction or block in a long chain',
+    examples: ['verbatim bench look-ups --blocks 1000000'],
+    options: [
+      integerOption(
+        '--blocks <number>',
+        'number of blocks, each with one transaction',
+        1,
+        1e8,
+      ).default(1_000_000),
+    ],
+  },
+  ({ blocks }) => withHome(({ path }) => measure(path, blocks)),
   describe,
-}).option(
-  '--blocks <number>',
-  'number of blocks, each with one transaction',
-  integerParser(1, 100_000_000),
-  1_000_000,
 );

@@ -65,7 +65,7 @@ const [scenario, address] = scenarioArguments;
 if (scenario === undefined || address === undefined)
   await runAndPrint(
     {},
-    () => withHome(({ path }) => compare(path)),
+    withHome(({ path }) => compare(path)),
     (table) => ({ table }),
   );
 else addon.measure(scenario, address, false, seconds);

@@ -14,24 +14,24 @@
  */
 import { join } from 'node:path';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { type Provider, transportHost } from '../../cli/network/home.ts';
-import { integerParser, providerOption } from '../../cli/terminal/output.ts';
+import { transportHost } from '../../cli/network/home.ts';
+import { providerOption } from '../../cli/terminal/output.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { withLoad } from '../harness/load-processes.ts';
-import { figuresOf, type LoadFigures, measureLoad } from '../harness/measure.ts';
-import { durationSeconds, subcommand } from '../harness/subcommand.ts';
+import { figuresOf, measureLoad } from '../harness/measure.ts';
+import { durationOption, type Flags, listOption, subcommand } from '../harness/subcommand.ts';
 import { withHome } from '../harness/temporary-home.ts';
 import type { Plan } from './lanes-replica.ts';
 
-type Options = {
-  readonly duration: number;
-  readonly replicas: readonly number[];
-  readonly provider?: Provider;
-};
+const lanesOptions = [
+  durationOption(2),
+  listOption('--replicas <n,…>', 'numbers of replicas', [3, 16], [4, 7, 10, 16]),
+  providerOption(),
+] as const;
 
 const depthMax = 16;
 
-async function measure(options: Options) {
+async function measure(options: Flags<typeof lanesOptions>) {
   const results = [];
   for (const provider of options.provider ? [options.provider] : (['shm', 'tcp'] as const)) {
     for (const replicas of options.replicas) {
@@ -57,11 +57,7 @@ async function measure(options: Options) {
 }
 
 /** Each replica is a load process. */
-function runReplicas(
-  run: Pick<Plan, 'provider' | 'mode' | 'depth'>,
-  n: number,
-  seconds: number,
-): Promise<LoadFigures> {
+function runReplicas(run: Pick<Plan, 'provider' | 'mode' | 'depth'>, n: number, seconds: number) {
   const { provider, mode } = run;
   return withHome(async ({ path }) => {
     const port = await findFreeBasePort(n);
@@ -96,20 +92,16 @@ function runReplicas(
   });
 }
 
-export const lanesCommand = subcommand('lanes', {
-  description:
-    'compare three ways to send votes and batches (one-sided writes, messages, reads) with a leader that writes to passive followers',
-  examples: ['verbatim bench lanes --replicas 4,7'],
+export const lanesCommand = subcommand(
+  'lanes',
+  {
+    description:
+      'compare three ways to send votes and batches (one-sided writes, messages, reads) with a leader that writes to passive followers',
+    examples: ['verbatim bench lanes --replicas 4,7'],
+    options: lanesOptions,
+  },
   measure,
-  describe: ({ results }) => ({
+  ({ results }) => ({
     table: results.map((each) => ({ ...each, lanes: each.lanes.replace('ours', 'writes') })),
   }),
-})
-  .option('--duration <seconds>', 'length of each measurement', durationSeconds, 2)
-  .option(
-    '--replicas <n,…>',
-    'numbers of replicas',
-    (text) => text.split(',').map(integerParser(3, 16)),
-    [4, 7, 10, 16],
-  )
-  .addOption(providerOption());
+);

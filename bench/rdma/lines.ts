@@ -5,11 +5,10 @@
  */
 import { join } from 'node:path';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { integerParser } from '../../cli/terminal/output.ts';
 import { Histogram } from '../harness/histogram.ts';
 import { type LoadProcesses, withLoad } from '../harness/load-processes.ts';
 import { formatCount, type Line, showProgress } from '../harness/report.ts';
-import { durationSeconds, subcommand } from '../harness/subcommand.ts';
+import { durationOption, type Flags, integerOption, subcommand } from '../harness/subcommand.ts';
 import { withHome } from '../harness/temporary-home.ts';
 import { startClock } from '../harness/usage.ts';
 import {
@@ -27,7 +26,17 @@ type Traffic = (
   stop: (count: number) => void,
 ) => LinkCallbacks;
 
-type Options = { readonly duration: number; readonly pollUs: number };
+const linesOptions = [
+  durationOption(5),
+  integerOption(
+    '--poll-us <microseconds>',
+    'poll for this time before sleeping; needs two free cores',
+    0,
+    10_000,
+  ).default(0),
+] as const;
+
+type Options = Flags<typeof linesOptions>;
 
 const module = new URL('register-peer.js', import.meta.url).href;
 
@@ -158,22 +167,19 @@ function describeProvider(result: Awaited<ReturnType<typeof measure>>): Line[] {
   ];
 }
 
-export const linesCommand = subcommand('lines', {
-  description: 'measure registers of 64 bytes between two processes: latency and CPU time',
-  examples: ['verbatim bench lines', 'verbatim bench lines --poll-us 1000'],
-  measure: (options: Options) =>
+export const linesCommand = subcommand(
+  'lines',
+  {
+    description: 'measure registers of 64 bytes between two processes: latency and CPU time',
+    examples: ['verbatim bench lines', 'verbatim bench lines --poll-us 1000'],
+    options: linesOptions,
+  },
+  (options) =>
     withHome(async ({ path }) => ({
       results: [
         await measureProvider('shm', path, options),
         await measureProvider('tcp', path, options),
       ],
     })),
-  describe: ({ results }) => ({ lines: results.flatMap(describeProvider) }),
-})
-  .option('--duration <seconds>', 'length of each measurement', durationSeconds, 5)
-  .option(
-    '--poll-us <microseconds>',
-    'poll for this time before sleeping; needs two free cores',
-    integerParser(0, 10_000),
-    0,
-  );
+  ({ results }) => ({ lines: results.flatMap(describeProvider) }),
+);

@@ -16,23 +16,30 @@ import { clientOf } from './network.ts';
 /** Maximum time until all orderers have the same height. */
 const convergenceTimeoutMs = 30_000;
 
-export type AuditResult = { readonly blocks: number; readonly transactions: number };
-
 /**
  * Reads and verifies every block of every orderer. `certifiedIds`: IDs, in hex, of the transactions
  * that were reported as certified. Throws a Failure with the first problem.
  */
-export async function auditNetwork(
-  network: Network,
-  certifiedIds: Iterable<string>,
-): Promise<AuditResult> {
-  const urls = network.orderers.map((id) => apiUrl(network, id));
+export async function auditNetwork(network: Network, certifiedIds: Iterable<string>) {
   const height = await waitForEqualHeights(network);
   const genesis = readGenesisFile(network.home);
   const transactionIds = new Set<string>();
+  const addTransactionIds = (block: Uint8Array): void => {
+    for (const envelope of parseBlock(block)?.data ?? []) {
+      const id = toHex(computeEnvelopeId(nodeCrypto.sha256, envelope));
+      if (transactionIds.has(id))
+        throw new Failure('unverified', `Transaction ${id} occurs twice.`);
+      transactionIds.add(id);
+    }
+  };
   const tips = await Promise.all(
-    // If the tips are equal, all chains are equal, so the transactions of one chain are enough.
-    urls.map((url, index) => auditChain(url, genesis, index === 0 ? transactionIds : undefined)),
+    network.orderers.map(async (id, index) => {
+      const url = apiUrl(network, id);
+      // If the tips are equal, all chains are equal, so the transactions of one chain are enough.
+      const verified = await verifyChain(url, genesis, index === 0 ? addTransactionIds : () => {});
+      if (typeof verified === 'string') throw new Failure('unverified', `${url}: ${verified}.`);
+      return toHex(verified.head.tip);
+    }),
   );
   const divergentIndex = tips.findIndex((tip) => tip !== tips[0]);
   if (divergentIndex >= 0)
@@ -58,29 +65,4 @@ async function waitForEqualHeights(network: Network): Promise<number> {
   const problem = () => `The orderers have the heights ${heights.join(', ')}`;
   await waitUntil(problem, areEqual, convergenceTimeoutMs);
   return Number(heights[0]);
-}
-
-/**
- * Verifies a chain and returns the hash of its last block. Adds the IDs of all transactions, and
- * throws if one occurs twice.
- */
-async function auditChain(
-  url: string,
-  genesis: Uint8Array,
-  transactionIds: Set<string> | undefined,
-): Promise<string> {
-  const verified = await verifyChain(url, genesis, (block) => {
-    if (transactionIds !== undefined) addTransactionIds(transactionIds, block);
-  });
-  if (typeof verified === 'string') throw new Failure('unverified', `${url}: ${verified}.`);
-  return toHex(verified.head.tip);
-}
-
-function addTransactionIds(transactionIds: Set<string>, blockBytes: Uint8Array): void {
-  for (const envelope of parseBlock(blockBytes)?.data ?? []) {
-    const transactionId = toHex(computeEnvelopeId(nodeCrypto.sha256, envelope));
-    if (transactionIds.has(transactionId))
-      throw new Failure('unverified', `Transaction ${transactionId} occurs twice.`);
-    transactionIds.add(transactionId);
-  }
 }

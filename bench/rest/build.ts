@@ -37,25 +37,16 @@ export function findBuild(path: string): Build {
   return build;
 }
 
-/** Runs `verbatim network …` of a build for this network. */
+type Place = Pick<Network, 'home' | 'basePort'>;
+
+/** Runs `verbatim network …` of a build, for the network in this place, and returns its output. */
 export async function runNetworkCommand(
-  build: Build,
-  { home, basePort }: Pick<Network, 'home' | 'basePort'>,
-  args: readonly string[],
-): Promise<void> {
-  const env = { ...process.env, VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(basePort) };
-  await readNetworkCommand(build, args, env);
-}
-
-/** True if the build has other fault models than `byzantine`. */
-export const hasFaultModels = async (build: Build): Promise<boolean> =>
-  (await readNetworkCommand(build, ['init', '--help'])).includes('--fault-model');
-
-async function readNetworkCommand(
   { folder, commandLine }: Build,
   args: readonly string[],
-  env = process.env,
+  place?: Place,
 ): Promise<string> {
+  const variables = place && { VERBATIM_HOME: place.home, VERBATIM_BASE_PORT: `${place.basePort}` };
+  const env = { ...process.env, ...variables };
   const command = [commandLine, 'network', ...args];
   try {
     return (await promisify(execFile)(process.execPath, command, { env })).stdout;
@@ -68,14 +59,13 @@ async function readNetworkCommand(
   }
 }
 
+/** True if the build has other fault models than `byzantine`. */
+export const hasFaultModels = async (build: Build): Promise<boolean> =>
+  (await runNetworkCommand(build, ['init', '--help'])).includes('--fault-model');
+
 /** Creates a network with the commands of that build, because its files may have another format. */
-export async function initOtherNetwork(
-  build: Build,
-  home: string,
-  basePort: number,
-  settings: object,
-) {
+export async function initOtherNetwork(build: Build, place: Place, settings: object) {
   const args = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)]);
-  await runNetworkCommand(build, { home, basePort }, ['init', ...args]);
-  return openNetwork(home);
+  await runNetworkCommand(build, ['init', ...args], place);
+  return openNetwork(place.home);
 }

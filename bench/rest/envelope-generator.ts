@@ -27,8 +27,6 @@ export type EnvelopeOptions = {
   readonly creator: Uint8Array;
   /** Size of one whole envelope in bytes. */
   readonly size: number;
-  /** Envelopes in one list. */
-  readonly perList: number;
   /** Signs with Ed25519. If absent, envelopes have random bytes as signature. */
   readonly signer?: Signer | undefined;
   /** They take turns with the sender. Their creators have the same length. */
@@ -68,17 +66,18 @@ export class EnvelopeGenerator {
   }
 
   /** Allocates a list. `renewList` must be called before each use. */
-  createList(length = this.#options.perList): Buffer {
+  createList(length = 1): Buffer {
     return Buffer.concat(Array.from({ length }, () => this.#template));
   }
 
-  /** Gives all envelopes of a list new nonces and signatures. */
-  renewList(list: Buffer): void {
+  /** Gives all envelopes of a list new nonces and signatures, and returns it. */
+  renewList(list: Buffer): Buffer {
     for (let offset = 0; offset < list.length; offset += this.#template.length) {
       const signer = this.#patch(list, offset, this.#nextNumber);
       if (this.#options.signer) this.#signEnvelope(list, offset, signer!);
       this.#nextNumber++;
     }
+    return list;
   }
 
   /** Makes the envelope at this offset the one with this number. Returns the signer of its creator. */
@@ -118,18 +117,12 @@ export class EnvelopeGenerator {
   }
 }
 
-type EncodedEnvelope = { readonly payload: Uint8Array; readonly envelope: Uint8Array };
-
 /** An envelope of the wanted size, or one byte smaller where length prefixes leave a gap. */
-function createEnvelopeOfSize(
-  options: EnvelopeOptions,
-  nonce: Uint8Array,
-  signature: Uint8Array,
-): EncodedEnvelope {
+function createEnvelopeOfSize(options: EnvelopeOptions, nonce: Uint8Array, signature: Uint8Array) {
   const { channel, creator, size } = options;
   const timestampMs = Date.now();
   const type = headerTypes.message;
-  const encodeWithData = (bytes: number): EncodedEnvelope => {
+  const encodeWithData = (bytes: number) => {
     const data = Buffer.alloc(bytes, 'verbatim ');
     const payload = encodePayload({ type, channel, timestampMs, creator, nonce, data });
     return { payload, envelope: encodeEnvelope(payload, signature) };

@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterJson } from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
-import { apiPort, type Network } from '../../cli/network/home.ts';
+import type { Network } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { readyTimeoutMs } from '../../cli/supervisor/orderer-state.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
@@ -17,9 +17,8 @@ import { waitUntil } from '../harness/servers.ts';
 import { auditNetwork } from './audit.ts';
 import { describeRun, type Run } from './conditions.ts';
 import { transactionIdsOf } from './envelope-generator.ts';
-import { clientEnvelopes, planSubmissions } from './load.ts';
+import { openSubmitter, planSubmissions } from './load.ts';
 import { type BenchNetwork, fetchClusters } from './network.ts';
-import { createSubmissionSender, prepareSubmission } from './submissions.ts';
 
 /** Under load, heights differ by some blocks. An orderer that is further behind cannot vote yet. */
 const heightDifferenceMax = 16;
@@ -30,14 +29,14 @@ const faultDelayMsMax = 500;
 export const failoverLoad = { perRequest: 20, connections: 32, rate: 2_000 };
 
 const signals = { 'kill-primary': 'SIGKILL', 'stop-primary': 'SIGSTOP' } as const;
-type Fault = {
+type Failovers = {
   readonly mode: keyof typeof signals;
   readonly times: number;
   readonly warmupSeconds: number;
 };
 
 /** Throws a Failure if the audit finds a problem. */
-export async function measureFailovers(benchNetwork: BenchNetwork, run: Run, fault: Fault) {
+export async function measureFailovers(benchNetwork: BenchNetwork, run: Run, fault: Failovers) {
   const { network } = benchNetwork;
   const durations = new Histogram();
   const plans = planSubmissions(network, { ...run, isAudited: true });
@@ -56,13 +55,11 @@ export async function measureFailovers(benchNetwork: BenchNetwork, run: Run, fau
 /** Records the duration of each failover. Returns the IDs of the transactions that it has submitted. */
 async function failPrimaries(
   { network, start }: BenchNetwork,
-  { mode, times, wait, faultModel }: Run & Fault,
+  { mode, times, wait, faultModel }: Run & Failovers,
   durations: Histogram,
 ) {
   const { orderers } = network;
   const supervisor = supervise(network);
-  const envelopes = clientEnvelopes(network, 300);
-  const submission = prepareSubmission(envelopes.createList(), wait);
   const certifiedIds: string[] = [];
   for (let round = 0; round < times; round++) {
     showProgress(`Primary ${round + 1} of ${times}   p50 ${durations.percentile(0.5)} ms`);
@@ -72,13 +69,12 @@ async function failPrimaries(
     const primary = orderers.indexOf(await waitUntilAllVote(network));
     const others = [...orderers.slice(primary), ...orderers.slice(0, primary)];
     const victims = others.splice(0, faultModelOf(faultModel, orderers.length).f);
-    const sender = createSubmissionSender([apiPort(network, others[round % others.length]!)]);
-    envelopes.renewList(submission.body);
-    certifiedIds.push(...transactionIdsOf(submission.body));
+    const submitter = openSubmitter(network, others[round % others.length]!, 300, wait);
+    certifiedIds.push(...transactionIdsOf(submitter.renew()));
     const exited = victims.find((id) => !supervisor.signal(id, signals[mode]));
     if (exited !== undefined) throw new Failure('failed', `Orderer ${exited} exited unexpectedly.`);
-    await durations.time(() => sender.sendUntilConfirmed(submission));
-    sender.stop();
+    await durations.time(submitter.write);
+    submitter.close();
     if (mode === 'kill-primary') await start(victims);
     else for (const id of victims) supervisor.signal(id, 'SIGCONT');
   }

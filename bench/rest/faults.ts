@@ -3,7 +3,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../base/failure.ts';
 import { signalPid } from '../../cli/machine/processes.ts';
 import type { Network } from '../../cli/network/home.ts';
-import type { StartedService } from '../harness/contest.ts';
 import { clientOf, serverPids } from './network.ts';
 
 export const faults = ['none', 'down', 'slow'] as const;
@@ -12,12 +11,8 @@ export type Fault = (typeof faults)[number];
 /** A slow orderer misses most decisions, but its pauses are too short to count as a failure. */
 export const slowCycleMs = { suspended: 20, running: 5 };
 
-type FaultyNetwork = Pick<StartedService, 'pids' | 'runTurn'> & {
-  /** The network without the faulty orderer. */
-  readonly healthy: Network;
-};
-
-export async function applyFault(network: Network, fault: Fault): Promise<FaultyNetwork> {
+/** `healthy` is the network without the faulty orderer. */
+export async function applyFault(network: Network, fault: Fault = 'none') {
   const { orderers } = network;
   const pids = serverPids(network);
   if (fault === 'none') return { healthy: network, pids };

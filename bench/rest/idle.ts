@@ -15,7 +15,7 @@ export async function measureIdleNetwork(
 ) {
   const host: ChannelHost = {
     pids: () => serverPids(network),
-    addChannel: (name) => runNetworkCommand(ownBuild, network, ['channels', 'add', name]),
+    addChannel: (name) => runNetworkCommand(ownBuild, ['channels', 'add', name], network),
     start,
     stop: (ids) => supervise(network).stop(ids),
   };

@@ -52,12 +52,7 @@ export const verifiablePerSecond = (
 
 /** With `isAudited`, `Load.stop` returns the IDs of the confirmed transactions, by list. */
 export function openLoad(plan: Plan, results: Results): Load {
-  const envelopes = clientEnvelopes(
-    plan.network,
-    plan.envelopeBytes,
-    plan.perRequest,
-    plan.isSigned,
-  );
+  const envelopes = clientEnvelopes(plan.network, plan.envelopeBytes, plan.isSigned);
   const sender = createSubmissionSender(plan.ports);
   const confirmedIds: string[][] = [];
   return createRequestLoad(plan, results, {
@@ -76,8 +71,26 @@ export function openLoad(plan: Plan, results: Results): Load {
   });
 }
 
+/** A client of one orderer, which submits one envelope at a time. `renew` makes the next one, and returns it as a list. */
+export function openSubmitter(
+  network: Network,
+  id: number,
+  size: number,
+  wait?: Wait,
+  isSigned = true,
+) {
+  const envelopes = clientEnvelopes(network, size, isSigned);
+  const request = prepareSubmission(envelopes.createList(), wait);
+  const sender = createSubmissionSender([apiPort(network, id)]);
+  return {
+    renew: () => envelopes.renewList(request.body),
+    write: () => sender.sendUntilConfirmed(request),
+    close: () => sender.stop(),
+  };
+}
+
 /** Generates envelopes of the network's client, and in turns of its further writers. */
-export function clientEnvelopes(network: Network, size: number, perList = 1, isSigned = true) {
+export function clientEnvelopes(network: Network, size: number, isSigned = true) {
   const { home, channel } = network;
   const toWriter = (signer: Signer) => ({
     signer,
@@ -90,7 +103,6 @@ export function clientEnvelopes(network: Network, size: number, perList = 1, isS
     channel,
     creator: client.creator,
     size,
-    perList,
     signer: isSigned ? client.signer : undefined,
     // The fastest signer locks pages of its own, and there may be thousands of these.
     others: pems.map((pem) => toWriter(signerFromPem(pem))),

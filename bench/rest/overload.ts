@@ -13,7 +13,7 @@ const recoverySeconds = 5;
 
 /** `times`: the number of clients under overload, as a multiple of `connections`. */
 export async function measureOverload(network: Network, run: Run, timing: Timing, times: number) {
-  const pids = ordererPids({ network });
+  const pids = ordererPids(network);
   const measure = (name: string, factor: number, warmupSeconds: number, seconds: number) => {
     const plans = planSubmissions(network, { ...run, connections: factor * run.connections });
     return measurePlans(plans, { name, pids, warmupSeconds, seconds });

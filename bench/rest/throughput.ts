@@ -12,22 +12,15 @@ import { type HardwareBaseline, measureBaseline } from './baseline.ts';
 import { describeRun, type Run } from './conditions.ts';
 import { planSubmissions, verifiablePerSecond } from './load.ts';
 import { clientOf, counterPids, ordererPids, serverPids } from './network.ts';
-import {
-  type CpuProfile,
-  readProfile,
-  readThreadClocks,
-  type ThreadClocks,
-} from './profile/profiler.ts';
+import { type CpuProfile, startProfile } from './profile/profiler.ts';
 
 /** Its transactions are those in the blocks, and not those that were confirmed. */
-type ChainMeasurement = Measurement & {
-  readonly blocks: number;
-  /** Including sequences that made no block. */
-  readonly sequences: number;
-  /** The part of `cpuMicros` that the trusted counters used. */
-  readonly counterCpuMicros?: number;
-  readonly profile?: CpuProfile | undefined;
-};
+type ChainMeasurement = Measurement &
+  Awaited<ReturnType<typeof countOrdered>> & {
+    /** The part of `cpuMicros` that the trusted counters used. */
+    readonly counterCpuMicros?: number;
+    readonly profile?: CpuProfile | undefined;
+  };
 
 /** With `isProfiled`, it stops the orderers, which write their profiles then. */
 export async function measureThroughput(
@@ -38,31 +31,34 @@ export async function measureThroughput(
 ) {
   showProgress('Measuring the limits of this machine …');
   const baseline = measureBaseline(network.home, run.envelopeBytes, run.orderers);
-  const [client, pids] = [clientOf(network, 1), ordererPids({ network })];
-  const heights: number[] = [];
-  const clocks: ThreadClocks[] = [];
-  const readCounters = startClock(counterPids(network));
-  const counterMicros: number[] = [];
-  const onBoundary = async (): Promise<void> => {
-    heights.push(Number((await client.chain()).height));
-    counterMicros.push(readCounters().cpuMicros);
-    clocks.push(readThreadClocks(isProfiled ? pids : []));
+  const client = clientOf(network, 1);
+  const readHeight = async () => Number((await client.chain()).height);
+  let [fromHeight, toHeight, counterCpuMicros] = [0, 0, 0];
+  let readProfile: (() => CpuProfile) | undefined;
+  const onStart = async () => {
+    fromHeight = await readHeight();
+    const readCounters = startClock(counterPids(network));
+    const endProfile = isProfiled ? startProfile(network.home, ordererPids(network)) : undefined;
+    return async () => {
+      toHeight = await readHeight();
+      counterCpuMicros = readCounters().cpuMicros;
+      readProfile = endProfile?.();
+    };
   };
   const variant: Turn = {
     clients: run.connections,
     seconds: timing.warmupSeconds + timing.seconds,
   };
-  const options = { ...timing, name: 'verbatim', pids: serverPids(network), variant, onBoundary };
+  const options = { ...timing, name: 'verbatim', pids: serverPids(network), variant, onStart };
   const measurement = await measurePlans(planSubmissions(network, run), options);
   showProgress('Counting the ordered transactions …');
-  const ordered = await countOrdered(network, heights[0]!, heights[1]!);
+  const ordered = await countOrdered(network, fromHeight, toHeight);
   if (isProfiled) await supervise(network).stop();
-  const profile = isProfiled ? readProfile(network.home, clocks[0]!, clocks[1]!) : undefined;
-  const counterCpuMicros = counterMicros[1]! - counterMicros[0]!;
-  const all = { ...measurement, ...ordered, counterCpuMicros, profile };
+  const all = { ...measurement, ...ordered, counterCpuMicros, profile: readProfile?.() };
   return createThroughputReport(run, baseline, all);
 }
 
+/** The sequences include those that made no block. */
 async function countOrdered(network: Network, fromHeight: number, toHeight: number) {
   let [transactions, firstSequence, lastSequence] = [0, 0, 0];
   // The block before the range has the sequence after which counting begins.

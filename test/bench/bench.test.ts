@@ -71,7 +71,7 @@ t.test('histogram: corrects for coordinated omission during a stall', async (t) 
 function envelopeOptions() {
   const { signer } = generateSigner('ed25519');
   const creator = serializedIdentity('ClientMSP', signer.publicKeyPem);
-  return { channel: 'main', creator, size: 300, perList: 7, signer };
+  return { channel: 'main', creator, size: 300, signer };
 }
 
 t.test('load: generates valid, unique envelopes of the requested size', async (t) => {
@@ -82,7 +82,7 @@ t.test('load: generates valid, unique envelopes of the requested size', async (t
     const envelopes = new EnvelopeGenerator(options);
     // 12 of the 14 signatures are created in advance, the others on demand.
     envelopes.presign(10);
-    const list = envelopes.createList();
+    const list = envelopes.createList(7);
     envelopes.renewList(list);
     const firstIds = transactionIdsOf(list);
     const first = (splitList(list) ?? []).map((envelope) => Buffer.from(envelope));
@@ -131,6 +131,7 @@ const measured = {
   sequences: 110,
   cpuMicros: 1_000_000,
   loadCpuMicros: 50_000,
+  busiestThreadMicros: 200_000,
   latencies: histogramOf([...Array(99).fill(10), 1000]),
   lastAttempts: histogramOf([10]),
   residentBytes: 200 * 2 ** 20,

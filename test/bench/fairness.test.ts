@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import timers from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { measureClients } from '../../bench/comparison.ts';
-import { findContenders, type Run } from '../../bench/contenders.ts';
+import { findContenders } from '../../bench/contenders.ts';
 import { openLoad } from '../../bench/coordination/loads.ts';
 import { writeInTurns } from '../../bench/coordination/lone-writes.ts';
 import { SessionConnection } from '../../bench/coordination/session-connection.ts';
@@ -14,6 +14,7 @@ import type { Service } from '../../bench/harness/contest.ts';
 import { Histogram } from '../../bench/harness/histogram.ts';
 import { Results } from '../../bench/harness/load.ts';
 import { createRequestLoad } from '../../bench/harness/request-load.ts';
+import type { Run } from '../../bench/rest/conditions.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const run: Run = {

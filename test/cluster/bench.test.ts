@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { conditionsOf } from '../../bench/options.ts';
+import { conditionsOf } from '../../bench/rest/conditions.ts';
 import { measureFailovers } from '../../bench/rest/failover.ts';
 import { ordererPids, startBenchNetwork } from '../../bench/rest/network.ts';
 import { eventKinds } from '../../bench/rest/timeline/events.ts';
@@ -141,7 +141,7 @@ t.test('bench --kill-primary: restarts an orderer with its settings', async (t) 
   const run = { ...conditions, ...load, wait: 'certified' } as const;
   const fault = { mode: 'kill-primary', times: 1, warmupSeconds: 0.1 } as const;
   t.match(await measureFailovers(own, run, fault), fault);
-  for (const pid of ordererPids(own)) {
+  for (const pid of ordererPids(own.network)) {
     const variables = readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0');
     for (const setting of ['TRANSPORT_POLL_US=1', 'WORKERS=0', 'BIND_TO_CORE=true'])
       t.ok(variables.includes(`VERBATIM_${setting}`), setting);

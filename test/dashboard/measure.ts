@@ -82,8 +82,8 @@ async function measureUnderLoad(page: Page, url: string, pid: number): Promise<v
     if (request.url().includes('/v1/blocks?')) lists++;
   });
   const { creator } = new Writer();
-  const envelopes = new EnvelopeGenerator({ channel: 'main', creator, size: 300, perList: 2500 });
-  const body = envelopes.createList();
+  const envelopes = new EnvelopeGenerator({ channel: 'main', creator, size: 300 });
+  const body = envelopes.createList(2500);
   const end = performance.now() + 1000 * observedSeconds;
   let transactions = 0;
   while (performance.now() < end) {
@@ -122,7 +122,7 @@ try {
   await supervise(network).launch(network.orderers, { detached: false });
   await supervise(network).waitUntilReady();
   const url = apiUrl(network, 1);
-  const [pid = 0] = ordererPids(own);
+  const [pid = 0] = ordererPids(network);
   const { genesis } = await getJson<ChainJson>(`${url}/v1/chain`);
   const { hash, transactions } = await getJson<BlockJson>(`${url}/v1/blocks/${blocks >> 1}`);
   browser = await launchBrowser();

@@ -9,19 +9,15 @@ import { isMainThread, threadId } from 'node:worker_threads';
 /** The folder for the notes. Each is named `<pid>.<Node's ID of the thread>.json`. */
 export const folderVariable = 'BENCH_PROFILE_FOLDER';
 
-export type ThreadNote = {
-  /** Of this thread. */
-  readonly tid: number;
-  /** Threads in which V8 compiles and collects garbage; empty in a worker thread. */
-  readonly helperTids: readonly number[];
-  /** Node's thread pool; empty in a worker thread. */
-  readonly poolTids: readonly number[];
-};
+export type ThreadNote = ReturnType<typeof identifyThreads>;
 
 const listThreads = (): number[] => readdirSync('/proc/self/task').map(Number);
 
-/** Threads have no names in some versions of Node, but are started in a known order. */
-function identifyThreads(): ThreadNote {
+/**
+ * This thread, and in the main thread also Node's pool and the helpers, in which V8 compiles and collects garbage.
+ * Threads have no names in some versions of Node, but are started in a known order.
+ */
+function identifyThreads() {
   const tid = Number(readlinkSync('/proc/thread-self').split('/task/')[1]);
   if (!isMainThread) return { tid, helperTids: [], poolTids: [] };
   const before = listThreads();

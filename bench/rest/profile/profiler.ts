@@ -7,16 +7,10 @@ import type { Profiler } from 'node:inspector';
 import { join } from 'node:path';
 import { Failure } from '../../../base/failure.ts';
 import type { LaunchOptions } from '../../../cli/supervisor/supervisor.ts';
-import { readCpuTime, sum } from '../../harness/usage.ts';
+import { startThreadClocks, sum } from '../../harness/usage.ts';
+import { nowMicros } from '../timeline/events.ts';
 import { folderVariable, type ThreadNote } from './agent.ts';
 import { countSamples } from './stages.ts';
-
-export type CpuProfile = {
-  /** CPU µs of all orderers together, by stage. */
-  readonly stages: ReadonlyMap<string, number>;
-  /** CPU µs of system calls. They are part of the stages, too. */
-  readonly kernelMicros: number;
-};
 
 const nativeStages = {
   helper: 'compilation, and garbage collection in the background',
@@ -46,39 +40,34 @@ export function prepareProfiles(home: string): LaunchOptions {
   };
 }
 
-export type ThreadClocks = ReturnType<typeof readThreadClocks>;
-
-/** The CPU time of each thread of these processes by thread ID, and the time on V8's clock. */
-export function readThreadClocks(pids: readonly number[]) {
-  const threads = new Map<number, ReturnType<typeof readCpuTime>>();
-  for (const pid of pids) {
-    for (const tid of readdirSync(`/proc/${pid}/task`)) {
-      try {
-        const name = readFileSync(`/proc/${pid}/task/${tid}/comm`, 'utf8');
-        if (!profilerThread.test(name)) threads.set(Number(tid), readCpuTime(`${pid}/task/${tid}`));
-      } catch {
-        // The thread has ended.
-      }
-    }
-  }
-  return { threads, nowMicros: Number(process.hrtime.bigint() / 1000n) };
+/**
+ * Begins the profiled time of these orderers, and returns a function that ends it. That in turn returns a function
+ * that reads the profile, for which the orderers must have stopped.
+ */
+export function startProfile(home: string, pids: readonly number[]) {
+  const [readClocks, startMicros] = [startThreadClocks(pids), nowMicros()];
+  return () => {
+    const threads = readClocks().filter(({ name }) => !profilerThread.test(name));
+    const endMicros = nowMicros();
+    return () => divideTime(threads, readSamples(folderIn(home), startMicros, endMicros));
+  };
 }
 
-/** The profile of the time between two readings. The orderers must have stopped. */
-export function readProfile(home: string, start: ThreadClocks, end: ThreadClocks): CpuProfile {
-  const samples = readSamples(folderIn(home), start.nowMicros, end.nowMicros);
+export type CpuProfile = ReturnType<typeof divideTime>;
+
+/** CPU µs of all orderers together: by stage, and of system calls, which are part of the stages, too. */
+function divideTime(
+  threads: ReturnType<ReturnType<typeof startThreadClocks>>,
+  samples: ReturnType<typeof readSamples>,
+) {
   const stages = new Map<string, number>();
-  let kernelMicros = 0;
-  for (const [tid, { cpuMicros, systemMicros }] of end.threads) {
-    const before = start.threads.get(tid);
-    const micros = cpuMicros - (before?.cpuMicros ?? 0);
-    kernelMicros += systemMicros - (before?.systemMicros ?? 0);
+  for (const { tid, cpuMicros } of threads) {
     const counts = samples.get(tid) ?? wholly(nativeStages.other);
     const total = sum([...counts.values()]) || 1;
     for (const [stage, count] of counts)
-      stages.set(stage, (stages.get(stage) ?? 0) + (micros * count) / total);
+      stages.set(stage, (stages.get(stage) ?? 0) + (cpuMicros * count) / total);
   }
-  return { stages, kernelMicros };
+  return { stages, kernelMicros: sum(threads.map(({ systemMicros }) => systemMicros)) };
 }
 
 /** In place of the samples of a thread that has one stage. */

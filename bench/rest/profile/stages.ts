@@ -8,41 +8,24 @@ export type ProfileNode = {
   readonly children?: readonly number[] | undefined;
 };
 
-export type Stage =
-  | 'HTTP and REST'
-  | 'admission'
-  | 'payload'
-  | 'consensus'
-  | 'journal'
-  | 'blocks'
-  | 'ledger'
-  | 'transparency log'
-  | 'transport'
-  | 'signatures'
-  | 'other JavaScript'
-  | 'garbage collection'
-  | 'event loop';
-
 /**
- * Stages by the path of a file in the project. Files that are not listed serve several stages, as
+ * Files in other folders serve several stages, as
  * those for formats and hashes do: their samples belong to the caller.
  */
-const stageByPath: readonly (readonly [prefix: string, stage: Stage])[] = [
-  ['api/', 'HTTP and REST'],
-  ['fabric/', 'HTTP and REST'],
-  ['orderer/api-adapter/', 'HTTP and REST'],
-  ['orderer/admission/', 'admission'],
-  ['orderer/payload/', 'payload'],
-  ['orderer/consensus/', 'consensus'],
-  ['orderer/replica/', 'consensus'],
-  ['orderer/journal/', 'journal'],
-  ['orderer/blocks/', 'blocks'],
-  ['ledger/store/', 'ledger'],
-  ['proofs/', 'transparency log'],
-  ['orderer/transport/', 'transport'],
-  ['rdma-binding/', 'transport'],
-  ['orderer/verification/', 'signatures'],
-];
+const foldersByStage = {
+  'HTTP and REST': ['api/', 'fabric/', 'orderer/api-adapter/'],
+  admission: ['orderer/admission/'],
+  payload: ['orderer/payload/'],
+  consensus: ['orderer/consensus/', 'orderer/replica/'],
+  journal: ['orderer/journal/'],
+  blocks: ['orderer/blocks/'],
+  ledger: ['ledger/store/'],
+  'transparency log': ['proofs/'],
+  transport: ['orderer/transport/', 'rdma-binding/'],
+  signatures: ['orderer/verification/'],
+};
+type Stage = keyof typeof foldersByStage | 'other JavaScript' | 'garbage collection' | 'event loop';
+
 const sharedFiles = /^(ledger|orderer\/(encoding|runtime))\//;
 const signatureFunctions = /^#?(sign|verify)/i;
 
@@ -52,8 +35,11 @@ function stageOf({ functionName, url }: ProfileNode['callFrame']): Stage | undef
   if (path === undefined) return undefined;
   if (path.startsWith('ledger/crypto/') && signatureFunctions.test(functionName))
     return 'signatures';
-  const stage = stageByPath.find(([prefix]) => path.startsWith(prefix))?.[1];
-  return stage ?? (sharedFiles.test(path) ? undefined : 'other JavaScript');
+  const [stage] =
+    Object.entries(foldersByStage).find(([, folders]) =>
+      folders.some((each) => path.startsWith(each)),
+    ) ?? [];
+  return (stage as Stage | undefined) ?? (sharedFiles.test(path) ? undefined : 'other JavaScript');
 }
 
 /** What V8 did instead of running a function. */

@@ -1,7 +1,7 @@
 /** What the probe in an orderer records, and the file in which it passes that to the benchmark. */
 import { join } from 'node:path';
 
-/** A message counts as sent when the transport begins to flush it. */
+/** In the order of a transaction's way. A message counts as sent when the transport begins to flush it. */
 export const eventKinds = [
   'request read',
   'sealed',

@@ -1,38 +1,36 @@
 /** Finds the steps of each transaction in the events of the orderers, and takes their medians. */
 import { medianOf } from '../../harness/contest.ts';
-import type { Event, EventKind } from './events.ts';
+import { type Event, type EventKind, eventKinds } from './events.ts';
 
 /** `answering` is the backup to which the client submits, and `other` is another backup. */
 export const roles = ['answering', 'primary', 'other'] as const;
 export type Role = (typeof roles)[number];
 
-export type StepName = EventKind | `second ${'write begun' | 'write done' | 'vote sent'}`;
+/** Without the fast path, these follow the first vote. */
+const secondRound = ['second write begun', 'second write done', 'second vote sent'] as const;
+export type StepName = EventKind | (typeof secondRound)[number];
+
+const steps = (eventKinds as readonly StepName[]).flatMap((kind) =>
+  kind === 'vote sent' ? [kind, ...secondRound] : kind,
+);
 
 /**
  * A step is the first event of its kind, or the first one after the step that it needs. So work that
  * is left over from the transaction before does not count. Of several steps, it needs the first
  * listed one that this orderer has.
  */
-const steps: readonly (readonly [name: StepName, kind: EventKind, ...after: StepName[]])[] = [
-  ['request read', 'request read'],
-  ['sealed', 'sealed'],
-  ['batch sent', 'batch sent'],
-  ['batch received', 'batch received'],
-  ['proposal sent', 'proposal sent'],
-  ['proposal received', 'proposal received'],
-  ['write begun', 'write begun', 'proposal received', 'batch received'],
-  ['write done', 'write done', 'write begun'],
-  ['vote sent', 'vote sent', 'write done'],
-  ['second write begun', 'write begun', 'write begun'],
-  ['second write done', 'write done', 'write done'],
-  ['second vote sent', 'vote sent', 'vote sent'],
-  ['decided', 'decided'],
-  ['assembled', 'assembled', 'decided'],
-  ['signed', 'signed', 'decided'],
-  ['signature sent', 'signature sent', 'signed'],
-  ['certified', 'certified', 'decided'],
-  ['answer written', 'answer written'],
-];
+const neededSteps: Partial<Record<StepName, readonly StepName[]>> = {
+  'write begun': ['proposal received', 'batch received'],
+  'write done': ['write begun'],
+  'vote sent': ['write done'],
+  'second write begun': ['write begun'],
+  'second write done': ['write done'],
+  'second vote sent': ['vote sent'],
+  assembled: ['decided'],
+  signed: ['decided'],
+  'signature sent': ['signed'],
+  certified: ['decided'],
+};
 
 /** The times at which the client sent a request, had its answer, and sent the next one. */
 export type Request = {
@@ -73,7 +71,8 @@ function splitEvents(requests: readonly Request[], events: readonly Event[]): Ev
 
 function findSteps(events: readonly Event[]): Steps {
   const found: Steps = {};
-  for (const [name, kind, ...after] of steps) {
+  for (const name of steps) {
+    const [kind, after = []] = [name.replace('second ', ''), neededSteps[name]];
     const needed = after.map((step) => found[step]).find((event) => event !== undefined);
     if (after.length > 0 && needed === undefined) continue;
     const first = needed === undefined ? 0 : events.indexOf(needed) + 1;
@@ -105,7 +104,7 @@ type StepFigures = {
 
 /** The steps that most transactions have at one of the orderers. */
 export function summarizeSteps(transactions: readonly Transaction[]) {
-  return steps.flatMap(([step]) => {
+  return steps.flatMap((step) => {
     const figures: Partial<Record<Role, StepFigures>> = {};
     for (const role of roles) {
       const atMicros = medianMicros(
