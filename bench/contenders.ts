@@ -10,8 +10,8 @@ import { planRequests } from './harness/request-load.ts';
 import type { RunningService } from './harness/servers.ts';
 import type { Flags } from './harness/subcommand.ts';
 import { type Build, findBuild, hasFaultModels } from './rest/build.ts';
-import { networkOptions, ordererCountOf, type Run, waitOption } from './rest/conditions.ts';
-import { applyFault, faults, slowCycleMs } from './rest/faults.ts';
+import { faults, networkOptions, ordererCountOf, type Run, waitOption } from './rest/conditions.ts';
+import { applyFault, slowCycleMs } from './rest/faults.ts';
 import { planSubmissions } from './rest/load.ts';
 import { startBenchNetwork } from './rest/network.ts';
 

@@ -15,7 +15,6 @@ import { formatCount, type Line } from '../harness/report.ts';
 import type { LoadOptions } from '../harness/request-load.ts';
 import { type Flags, integerOption, writersOption } from '../harness/subcommand.ts';
 import { warnIfInMemory } from '../harness/temporary-home.ts';
-import type { Fault } from './faults.ts';
 import type { Wait } from './submissions.ts';
 
 /** These also apply to `--fabric`. */
@@ -87,6 +86,9 @@ export function conditionsOf(options: NetworkOptions) {
     ...(Object.fromEntries(given) as NetworkOptions),
   };
 }
+
+export const faults = ['none', 'down', 'slow'] as const;
+export type Fault = (typeof faults)[number];
 
 export type Submissions = LoadOptions & { readonly wait: Wait };
 

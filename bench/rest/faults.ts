@@ -3,10 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../base/failure.ts';
 import { signalPid } from '../../cli/machine/processes.ts';
 import type { Network } from '../../cli/network/home.ts';
+import type { Fault } from './conditions.ts';
 import { clientOf, serverPids } from './network.ts';
-
-export const faults = ['none', 'down', 'slow'] as const;
-export type Fault = (typeof faults)[number];
 
 /** A slow orderer misses most decisions, but its pauses are too short to count as a failure. */
 export const slowCycleMs = { suspended: 20, running: 5 };
