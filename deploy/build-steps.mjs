@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import {
@@ -153,9 +154,11 @@ async function native() {
  * needs Python, and downloads Node's headers.
  */
 async function pkcs11() {
-  const folder = join(modules, 'pkcs11js');
-  const manifest = join(folder, 'package.json');
-  if (!existsSync(manifest)) {
+  const folder = createRequire(import.meta.url)
+    .resolve.paths('pkcs11js')
+    .map((parent) => join(parent, 'pkcs11js'))
+    .find(existsSync);
+  if (folder === undefined) {
     console.log(
       'Without an HSM: `npm install --ignore-scripts pkcs11js` adds the missing package.',
     );
@@ -166,7 +169,7 @@ async function pkcs11() {
   const units = ['dl', 'common', 'main'].map((name) => join(folder, `src/${name}.cpp`));
   const flags = [...compilerFlags(), '-w', '-fexceptions', '-I', join(folder, 'includes')];
   const files = {
-    inputs: async () => [manifest],
+    inputs: async () => [join(folder, 'package.json')],
     results: async () => [target],
     settings: [process.arch, ...flags],
   };

@@ -34,6 +34,10 @@ const load = createRequire(import.meta.url);
 
 /** Compiles TypeScript by removing the types, and bundles the dashboard. */
 export function compileSources() {
+  if (!canLoad('@swc/wasm-typescript'))
+    throw new SetupError(
+      'Verbatim was installed without its dependencies, as npm 12 does from a git URL with --ignore-scripts, so install it again without that flag.',
+    );
   const out = join(root, 'out');
   try {
     const unfinished = mkdtempSync(`${out}-`);

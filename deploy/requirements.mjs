@@ -16,7 +16,11 @@ export async function runChecked(exitCode, work) {
       throw new SetupError(
         `Verbatim needs Node.js 20.19 or later, and this is ${process.versions.node}.`,
       );
+    // Node has this exit code for a module that waits for what can no longer happen. It sets it only in the first one.
+    const onStuck = () => process.exit(process.exitCode || 13);
+    process.once('beforeExit', onStuck);
     await work();
+    process.off('beforeExit', onStuck);
   } catch (error) {
     if (!(error instanceof SetupError)) throw error;
     console.error(error.message);

@@ -50,8 +50,8 @@ function run(command, args, options) {
   );
 }
 
-/** The major version of npm that comes with each of Node. */
-const npmOfNode = { 12: 6, 18: 10, 20: 10, 22: 10, 24: 11, 26: 11 };
+/** The major version of npm that comes with each of Node. One has the newest npm instead. */
+const npmOfNode = { 12: 6, 18: 10, 20: 10, 22: 10, 24: 12, 26: 11 };
 
 /** The folder with the programs `node` and `npm` of this major version of Node. */
 function installNode(major) {
@@ -210,15 +210,22 @@ try {
         assert.deepEqual(new Set(compiledIn), new Set(names));
         expect(use('node', ['-p', "require('@verbatim-bft/client').Client.name"]), 'Client');
       });
-    await step(`git URL, Node ${major}`, async () => {
-      // git reads no repository of another user.
-      const clone = join(folder, `verbatim${major}.git`);
-      run('git', ['clone', '--quiet', '--bare', root, clone]);
-      if (user.uid) run('chown', ['-R', `${user.uid}:${user.gid}`, clone]);
-      const source = { file: `git+file://${clone}`, listed: release?.main.listed };
-      await (major === 20 ? tryPackage : install)(`git${major}`, major, source);
-    });
   }
+  const gitSource = () => {
+    // git reads no repository of another user.
+    const clone = join(folder, 'verbatim.git');
+    if (!existsSync(clone)) run('git', ['clone', '--quiet', '--bare', root, clone]);
+    if (user.uid) run('chown', ['-R', `${user.uid}:${user.gid}`, clone]);
+    return { file: `git+file://${clone}`, listed: release?.main.listed };
+  };
+  await step('git URL, Node 20', () => tryPackage('git20', 20, gitSource()));
+  await step('git URL, Node 26', () => install('git26', 26, gitSource()));
+  await step('git URL, npm 12', async () => {
+    const { file } = gitSource();
+    const { use } = await install('git-bare', 24, { file }, '--allow-git=root');
+    assert.throws(() => use('node_modules/.bin/verbatim', ['--version']), /without that flag\.\n$/);
+    await install('git24', 24, gitSource(), '--allow-git=root', '--no-ignore-scripts');
+  });
   for (const major of [12, 18]) {
     await step(`too old: Node ${major}`, () => {
       const env = { ...process.env, PATH: `${installNode(major)}:${process.env.PATH}` };
