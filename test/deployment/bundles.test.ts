@@ -63,5 +63,5 @@ t.test('bundles: the stack trace of a command names lines of source files', asyn
   const [, file = '', line] = /(cli\/commands\/[\w-]+\.ts):(\d+)/.exec(stderr) ?? [];
   t.match(stderr, 'no output');
   const lines = readFileSync(join(root, file), 'utf8').split('\n');
-  t.match(lines[Number(line) - 1], 'process.stdout.write(');
+  t.match(lines[Number(line) - 1], 'signer.publicKeyPem');
 });
