@@ -4,8 +4,8 @@
  */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { existsSync, readdirSync } from 'node:fs';
+import { mkdir, rename, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { createServer } from 'node:net';
 import { availableParallelism } from 'node:os';
@@ -40,10 +40,9 @@ export const findMissingHeaders = () =>
   addons.flatMap(({ headers }) => headers).filter((header) => !existsSync(header));
 
 /** All files below a folder, sorted; empty if the folder does not exist. */
-export async function listFiles(folder) {
+export function listFiles(folder) {
   if (!existsSync(folder)) return [];
-  const entries = await readdir(folder, { recursive: true, withFileTypes: true });
-  return entries
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name))
     .sort();
@@ -144,7 +143,7 @@ export function compilerFlags() {
 
 /** Compiles and links an addon. `target` is written once it is complete. */
 export async function compileAddon({ sources }, target, compiler, flags) {
-  const units = (await listFiles(join(root, sources))).filter((file) => file.endsWith('.cc'));
+  const units = listFiles(join(root, sources)).filter((file) => file.endsWith('.cc'));
   await compileUnits(sources, units, target, compiler, flags);
 }
 
@@ -158,22 +157,17 @@ export async function compileUnits(name, units, target, compiler, flags) {
   await rm(unfinished, { recursive: true, force: true });
   await mkdir(unfinished, { recursive: true });
   const objects = units.map((_, index) => join(unfinished, `${index}.o`));
-  await runInParallel(units.entries(), ([index, unit]) =>
-    runCompiler('-c', unit, '-o', objects[index]),
-  );
+  const waiting = units.entries();
+  const compileWaiting = async () => {
+    for (const [index, unit] of waiting) await runCompiler('-c', unit, '-o', objects[index]);
+  };
+  // One compiler for each processor, as far as a container has memory for them.
+  const compilersInMemory = Math.ceil((process.constrainedMemory() || Infinity) / (512 << 20));
+  const length = Math.min(availableParallelism(), compilersInMemory);
+  await Promise.all(Array.from({ length }, compileWaiting));
   await runCompiler('-shared', ...objects, '-o', join(unfinished, 'whole'));
   await rename(join(unfinished, 'whole'), target);
   await rm(unfinished, { recursive: true });
-}
-
-/** Processes the items in parallel, one per processor at a time, as far as a container has memory for compilers. */
-async function runInParallel(items, work) {
-  const worker = async () => {
-    for (const item of items) await work(item);
-  };
-  const compilersInMemory = Math.ceil((process.constrainedMemory() || Infinity) / (512 << 20));
-  const length = Math.min(availableParallelism(), compilersInMemory);
-  await Promise.all(Array.from({ length }, worker));
 }
 
 /**

@@ -31,6 +31,8 @@ const stampFolder = join(modules, '.verbatim');
 const out = join(root, 'out');
 const compiledFolders = [...productFolders, 'test'];
 
+const readJson = (file) => readFile(file, 'utf8').then(JSON.parse);
+
 function hashFiles(files, ...settings) {
   const hash = createHash('sha256').update(JSON.stringify(settings));
   for (const file of files) {
@@ -78,19 +80,17 @@ async function runIfChanged(
   work,
 ) {
   const file = join(stampFolder, `${name}.json`);
-  const last = await readFile(file, 'utf8')
-    .then(JSON.parse)
-    .catch(() => ({}));
+  const last = await readJson(file).catch(() => ({}));
   // Taken before the work, so that a source that changes meanwhile is built again the next time.
-  const inputsHash = hashFiles(await inputs(), ...settings);
-  const areResultsIntact = hashFiles(await results()) === last.resultsHash;
+  const inputsHash = hashFiles(inputs(), ...settings);
+  const areResultsIntact = hashFiles(results()) === last.resultsHash;
   const made = areResultsIntact && inputsHash === last.inputsHash ? last.made : [];
   if (targets.every((target) => made.includes(target))) return true;
   let warning;
   await step(title, async () => {
     warning = await work(areResultsIntact);
     if (warning === undefined) made.push(...targets);
-    const resultsHash = hashFiles(await results());
+    const resultsHash = hashFiles(results());
     await mkdir(stampFolder, { recursive: true });
     await writeFile(file, JSON.stringify({ inputsHash, resultsHash, made }));
     return warning;
@@ -103,7 +103,7 @@ async function runIfChanged(
  * file.
  */
 async function arePackagesInstalled() {
-  const read = async (file) => JSON.parse(await readFile(file, 'utf8')).packages;
+  const read = async (file) => (await readJson(file)).packages;
   const locked = await read(join(root, 'package-lock.json'));
   const installed = await read(join(modules, '.package-lock.json')).catch(() => ({}));
   return Object.entries(locked).every(([place, { version, integrity, optional }]) => {
@@ -132,9 +132,9 @@ async function packages() {
  * here.
  */
 async function runner() {
-  const inputs = async () => [join(modules, '@tapjs/test/package.json')];
-  const results = async () => [join(modules, '@tapjs/test/test-built/dist/esm/index.js')];
-  const { tap } = JSON.parse(await readFile(join(root, 'package.json'), 'utf8'));
+  const inputs = () => [join(modules, '@tapjs/test/package.json')];
+  const results = () => [join(modules, '@tapjs/test/test-built/dist/esm/index.js')];
+  const { tap } = await readJson(join(root, 'package.json'));
   await runIfChanged(
     'runner',
     'Preparing the test runner',
@@ -169,8 +169,8 @@ async function pkcs11() {
   const units = ['dl', 'common', 'main'].map((name) => join(folder, `src/${name}.cpp`));
   const flags = [...compilerFlags(), '-w', '-fexceptions', '-I', join(folder, 'includes')];
   const files = {
-    inputs: async () => [join(folder, 'package.json')],
-    results: async () => [target],
+    inputs: () => [join(folder, 'package.json')],
+    results: () => [target],
     settings: [process.arch, ...flags],
   };
   await runIfChanged('pkcs11', 'Compiling pkcs11js', files, async () =>
@@ -186,14 +186,14 @@ async function pkcs11() {
 async function compileIfChanged(addon, platform, compiler) {
   const target = join(root, addonFile(addon, platform));
   const stamp = platform ? `${addon.name}-${platform}` : addon.name;
-  const inputs = async () => {
-    const files = await listFiles(join(root, addon.sources));
+  const inputs = () => {
+    const files = listFiles(join(root, addon.sources));
     return [...files.filter((file) => /\.(cc|h)$/.test(file)), ...addon.headers];
   };
   const flags = [...compilerFlags(), ...(platform ? ['-s'] : [])];
   const settings = [process.arch, ...flags];
   const title = `Compiling ${relative(join(root, addon.folder), target)}`;
-  await runIfChanged(stamp, title, { inputs, results: async () => [target], settings }, async () =>
+  await runIfChanged(stamp, title, { inputs, results: () => [target], settings }, async () =>
     compileAddon(addon, target, compiler ?? (await requireCompiler()), flags),
   );
 }
@@ -211,26 +211,24 @@ async function packaged() {
 }
 
 /** The files of these projects, and of all to which they refer. */
-function withReferences(files) {
+async function withReferences(files) {
   const all = new Set(files);
   for (const file of all) {
-    const { references = [] } = JSON.parse(readFileSync(file, 'utf8'));
+    const { references = [] } = await readJson(file);
     for (const { path } of references) all.add(join(dirname(file), path));
   }
   return all;
 }
 
 /** Lists the files of these folders whose names match the pattern. */
-async function listSources(folders, pattern) {
-  const files = await Promise.all(folders.map((folder) => listFiles(join(root, folder))));
-  return files.flat().filter((file) => pattern.test(file));
-}
+const listSources = (folders, pattern) =>
+  folders.flatMap((folder) => listFiles(join(root, folder))).filter((file) => pattern.test(file));
 
 async function javascript(names) {
   const fileOf = (name) => join(root, 'projects', `${name}.json`);
   const unknown = names.find((name) => !existsSync(fileOf(name)));
   if (unknown) throw new SetupError(`There is no project "${unknown}" in projects/.`);
-  const projects = withReferences(names.map(fileOf));
+  const projects = await withReferences(names.map(fileOf));
   const isCompiled = await compile([...projects]);
   if (!projects.has(fileOf('distribution'))) return;
   if (isCompiled) {
@@ -247,16 +245,16 @@ async function javascript(names) {
 
 /** The compiler itself finds out which files depend on a change. It does not notice changes of its results. */
 function compile(projects) {
-  const inputs = async () => [
+  const inputs = () => [
     join(root, 'package-lock.json'),
-    ...(await listSources(['projects'], /(?<!ceilings)\.json$/)),
-    ...(await listSources([...compiledFolders, 'dashboard'], /(?<!\.d)\.ts$/)),
+    ...listSources(['projects'], /(?<!ceilings)\.json$/),
+    ...listSources([...compiledFolders, 'dashboard'], /(?<!\.d)\.ts$/),
   ];
   const results = () => listModules(out, compiledFolders);
   const targets = projects.map((file) => relative(root, file));
   const build = async (areResultsIntact) => {
     leaveBundles(out);
-    for (const file of await results()) {
+    for (const file of results()) {
       if (existsSync(join(root, relative(out, file).replace(/js$/, 'ts')))) continue;
       for (const each of [file, `${file}.map`]) await rm(each, { force: true });
     }
@@ -272,10 +270,10 @@ function compile(projects) {
 }
 
 async function bundle(name) {
-  const inputs = async () => [
+  const inputs = () => [
     join(root, 'deploy/bundles.mjs'),
     join(root, 'deploy/requirements.mjs'),
-    ...(await listModules(out, bundles[name].folders)),
+    ...listModules(out, bundles[name].folders),
   ];
   const results = () => listFiles(join(out, 'bundles', name));
   const make = () => makeBundle(out, name);
@@ -285,9 +283,9 @@ async function bundle(name) {
 
 async function dashboard() {
   const folders = ['api/formats', 'api/pages', 'base', 'client', 'dashboard', 'ledger', 'proofs'];
-  const inputs = async () => [
+  const inputs = () => [
     join(root, 'package-lock.json'),
-    ...(await listSources(folders, /\.(ts|mjs|css)$/)),
+    ...listSources(folders, /\.(ts|mjs|css)$/),
   ];
   const results = () => listFiles(assetsFolder(out));
   await runIfChanged('dashboard', 'Bundling the dashboard', { inputs, results }, async () =>

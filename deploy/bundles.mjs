@@ -6,8 +6,7 @@
  * The compiled file of an executable is kept as `<name>.unbundled.js`, and its path gets a module that
  * checks the version of Node, and imports the bundle. All other compiled modules stay, for the library, the tests and the benchmarks.
  */
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { copyFile, readFile, rm } from 'node:fs/promises';
+import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { listFiles } from './addons.mjs';
@@ -45,8 +44,8 @@ const moduleFileOf = (file) =>
     : file;
 
 /** The modules that the compiler has written to these folders of `out`. */
-export async function listModules(out, folders) {
-  const files = (await Promise.all(folders.map((name) => listFiles(join(out, name))))).flat();
+export function listModules(out, folders) {
+  const files = folders.flatMap((name) => listFiles(join(out, name)));
   return files.filter((file) => /(?<!\.unbundled)\.js$/.test(file)).map(moduleFileOf);
 }
 
@@ -77,22 +76,22 @@ export function useBundle(out, name) {
 /** Returns a warning if it fails: esbuild's program is an optional package, and all works without it. */
 export async function makeBundle(out, name) {
   const folder = join(out, 'bundles', name);
-  await rm(folder, { recursive: true, force: true });
+  rmSync(folder, { recursive: true, force: true });
   try {
-    const threadModules = await findThreadModules(out);
+    const threadModules = findThreadModules(out);
     const modules = [...bundles[name].executables, ...(name === 'orderers' ? threadModules : [])];
     await bundle(out, folder, modules, threadModules);
     // An image has only `out/`.
-    await copyFile(join(import.meta.dirname, 'requirements.mjs'), join(folder, 'requirements.js'));
+    copyFileSync(join(import.meta.dirname, 'requirements.mjs'), join(folder, 'requirements.js'));
   } catch (error) {
     return `The ${name} were not bundled, and start more slowly: ${error.message}\n`;
   }
 }
 
-async function findThreadModules(out) {
+function findThreadModules(out) {
   const modules = new Set();
-  for (const file of await listModules(out, bundles.orderers.executables.map(dirname))) {
-    for (const [, path] of (await readFile(file, 'utf8')).matchAll(threadModuleUrl))
+  for (const file of listModules(out, bundles.orderers.executables.map(dirname))) {
+    for (const [, path] of readFileSync(file, 'utf8').matchAll(threadModuleUrl))
       modules.add(relative(out, join(dirname(file), path)));
   }
   return modules;
@@ -101,8 +100,8 @@ async function findThreadModules(out) {
 function bundle(out, folder, modules, threadModules) {
   // Loaded here, because this file is imported before the packages are installed.
   const { build } = createRequire(import.meta.url)('esbuild');
-  const load = async ({ path }) => {
-    const code = await readFile(moduleFileOf(path), 'utf8');
+  const load = ({ path }) => {
+    const code = readFileSync(moduleFileOf(path), 'utf8');
     return { contents: relocate(relative(out, path), code, threadModules) };
   };
   return build({
