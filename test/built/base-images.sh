@@ -1,17 +1,21 @@
 #!/usr/bin/env bash
-# Makes the images that would be pulled from a registry, from packages of Debian and npm. Each is a folder in $1:
+# Makes the images that would be pulled from a registry, from packages of Debian and npm. It needs a mount namespace
+# of its own. $1 is an empty folder, and the other arguments are the command `docker`.
 #
 #   node         Debian 12 with Node and npm. It holds the packages that the Dockerfile installs, so the build needs no network.
 #   prometheus   Debian's Prometheus.
 #   idle         Debian's BusyBox. It holds the namespaces of a pod, and takes the place of Grafana, which has no package.
 set -euo pipefail
 project=$(realpath "$(dirname "$0")/../..")
+mount -t tmpfs tmpfs "$1"
 cd "$1"
+docker=("${@:2}")
 mkdir downloads
 cp "$project"/{package.json,package-lock.json,.npmrc} downloads/
 
 node=node-linux-$(node -p process.arch)
-version=$(sed -n 's/^ARG BUILD_IMAGE=.*node:\([0-9]*\)-.*/\1/p' "$project/Dockerfile")
+build_image=$(sed -n 's/^ARG BUILD_IMAGE=//p' "$project/Dockerfile")
+version=$(grep -oP '(?<=node:)\d+' <<<"$build_image")
 npm install --ignore-scripts --no-audit --no-fund --prefix downloads/node "$node@$version" npm &
 node_download=$!
 npm ci --ignore-scripts --no-audit --no-fund --include=dev --prefix downloads --cache downloads/npm-cache &
@@ -23,7 +27,7 @@ image_packages=$(sed -n "/^packages='/,/'$/p" "$project/deploy/container/add-sys
 hook="mkdir \"\$1/opt/packages\" && cd \"\$1/opt/packages\" && export APT_CONFIG=\$MMDEBSTRAP_APT_CONFIG &&
   apt-get -o Dir::Cache::Archives=\$PWD install --yes --download-only $build_packages &&
   apt-get download ${image_packages#packages=} prometheus busybox-static"
-unshare --mount mmdebstrap --quiet --variant=apt --dpkgopt=force-unsafe-io --customize-hook="$hook" bookworm node
+mmdebstrap --quiet --variant=apt --dpkgopt=force-unsafe-io --customize-hook="$hook" bookworm node
 wait $node_download
 wait $cache_download
 
@@ -42,4 +46,11 @@ ln -s "../lib/node_modules/$node/bin/node" node/usr/local/bin/node
 ln -s ../lib/node_modules/npm/bin/npm-cli.js node/usr/local/bin/npm
 mv downloads/npm-cache node/root/.npm
 echo offline=true >node/root/.npmrc
-rm -r downloads
+
+# $1: the folder, $2: the name of the image, $3: its user, $4: one more instruction.
+import() { tar -cC "$1" . | "${docker[@]}" import --change "USER $3" --change "$4" - "$2"; }
+name_in_compose() { grep -o "docker.io/$1/.*" "$project/deploy/compose/compose.yaml"; }
+import node "$build_image" 0 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+import prometheus "$(name_in_compose prom)" 65534:65534 'ENTRYPOINT ["/usr/bin/prometheus"]'
+import idle localhost/idle 0 'ENTRYPOINT ["/bin/busybox", "sh", "-c", "trap exit TERM; sleep inf & wait"]'
+"${docker[@]}" tag localhost/idle "$(name_in_compose grafana)"

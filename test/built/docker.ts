@@ -19,16 +19,11 @@ export async function openShell(docker: Sandbox, user: string): Promise<Shell> {
 }
 
 export async function startDocker(t: Test): Promise<Sandbox> {
-  const folder = await makeTempFolder(t);
-  await outputOf([join(root, 'test/built/base-images.sh'), folder]);
   const docker = await startSandbox(t, 'dockerd');
   const shell = await openShell(docker, 'root');
-  await shell.run(`until docker version; do sleep 1; done
-    import() { tar -cC '${folder}'/$1 . | docker import --change "$3" --change "\${4:-USER 0}" - $2; }
-    import node $(sed -n 's/^ARG BUILD_IMAGE=//p' Dockerfile) 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
-    import prometheus $(grep -o 'docker.io/prom/.*' deploy/compose/compose.yaml) 'ENTRYPOINT ["/usr/bin/prometheus"]' 'USER 65534:65534'
-    import idle localhost/idle 'ENTRYPOINT ["/bin/busybox", "sh", "-c", "trap exit TERM; sleep inf & wait"]'
-    docker tag localhost/idle $(grep -o 'docker.io/grafana/.*' deploy/compose/compose.yaml)`);
+  await shell.run('for _ in {1..120}; do docker version && exit; sleep 1; done; false');
+  const makeImages = [join(root, 'test/built/base-images.sh'), await makeTempFolder(t)];
+  await outputOf(['unshare', '--mount', ...makeImages, ...docker.commandPrefix, 'docker']);
   return docker;
 }
 
