@@ -38,16 +38,6 @@ export type FetchOptions = { readonly credentials: Credentials; readonly snapsho
 /** The search begins this far before the end of the chain, and goes back twice as far each time. */
 const firstSearchBlocks = 256;
 
-/** What the searched blocks have. */
-type Findings = {
-  readonly envelopeCount: number;
-  readonly bytes: number;
-  /** The earliest block from `first` on that announced a snapshot for which they have a reminder, or else their first one. */
-  readonly remindedBlock: number;
-  /** The newest snapshot of each creator. */
-  readonly snapshots: ReadonlyMap<string, PublishedSnapshot>;
-};
-
 /**
  * Resolves to the state at the newest snapshot with more than `height` blocks, or to undefined if the chain
  * has none. Rejects if the blocks cannot be fetched, or if the snapshots contradict each other.
@@ -130,12 +120,16 @@ async function findSnapshots(
   }
 }
 
+/**
+ * What the blocks from `from` on have. `snapshots`: the newest one of each creator. `remindedBlock`: the earliest block from
+ * `first` on that announced a snapshot for which they have a reminder, or else `from`.
+ */
 async function search(
   chain: CurrentChain,
   { crypto, creator }: Credentials,
   from: number,
   first: number,
-): Promise<Findings> {
+) {
   const published = new PublishedSnapshots(crypto, creator);
   const snapshots = new Map<string, PublishedSnapshot>();
   let [envelopeCount, bytes, remindedBlock] = [0, 0, from];

@@ -18,6 +18,7 @@ import type { Result } from '../state/execute.ts';
 import { unfinishedImportZxid } from '../state/import-mark.ts';
 import { areDefaultLimits } from '../state/limits.ts';
 import { gatewayNumbers } from '../state/operations.ts';
+import { expiryOf } from '../state/sessions.ts';
 import type { AppliedChain } from './applied-chain.ts';
 import { ChainReader } from './current-chain.ts';
 import type { Log } from './log.ts';
@@ -170,7 +171,7 @@ export class Follower {
     this.sequencer.onBlockEnd();
     this.#listener?.onBlockEnd();
     this.snapshots.onBlock(this.appliedChain);
-    if (this.#hasCaughtUp) this.#logImportObstacle();
+    if (this.sequencer.hasCaughtUp) this.#logImportObstacle();
     return undefined;
   }
 
@@ -179,22 +180,15 @@ export class Follower {
    * restored tree may give them locks that they have released.
    */
   #endRestoredSessions(): void {
-    const { sessions, gateways } = this.appliedChain.state;
+    const { state } = this.appliedChain;
     const lane: Lane = [];
-    for (const { id, gateway, connections } of sessions.values()) {
-      const { lastBundle } = gateways.get(gateway)!;
-      const operation = { kind: 'expire', session: id, connections, lastBundle } as const;
-      this.sequencer.submit(lane, operation, () => {});
-    }
-  }
-
-  get #hasCaughtUp(): boolean {
-    return this.sequencer.confirmedAtMs > 0;
+    for (const session of state.sessions.values())
+      this.sequencer.submit(lane, expiryOf(state, session), () => {});
   }
 
   /** Logs a gateway of version 0.2. It ignores raised limits, and reaches another tree once a client uses them. */
   #checkVersion({ gateway }: BundleVerdict): void {
-    if (gateway >= gatewayNumbers.first || !this.#hasCaughtUp) return;
+    if (gateway >= gatewayNumbers.first || !this.sequencer.hasCaughtUp) return;
     if (areDefaultLimits(this.appliedChain.state.limits)) return;
     this.outdatedBundles++;
     const now = performance.now();
@@ -230,7 +224,7 @@ export class Follower {
   }
 
   async close(): Promise<void> {
-    const hasCurrentTree = this.#hasCaughtUp && this.recovery.obstacle === undefined;
+    const hasCurrentTree = this.sequencer.hasCaughtUp && this.recovery.obstacle === undefined;
     this.selector.close();
     this.publisher.close();
     this.recovery.close();

@@ -58,8 +58,7 @@ export class OperatorLink {
       const { obstacle, hasFailed } = recovery;
       silentChecks = sequencer.waitingMs > 0 && obstacle === undefined ? silentChecks + 1 : 0;
       // Once the work has begun, it cannot continue with another follower.
-      if (obstacle !== undefined && (hasFailed || sequencer.confirmedAtMs > 0))
-        this.#fail(obstacle);
+      if (obstacle !== undefined && (hasFailed || sequencer.hasCaughtUp)) this.#fail(obstacle);
       else if (silentChecks * checkIntervalMs >= silenceMsMax)
         this.#fail(
           `the orderers confirm nothing (${selector.lastFailure}), and the last change may still take effect`,

@@ -128,10 +128,6 @@ export class Publisher {
     return byteCount - newest.state.byteCount >= exemptBytesOf(settings, newest.bytes);
   }
 
-  get #hasCaughtUp(): boolean {
-    return this.#port.sequencer.confirmedAtMs > 0;
-  }
-
   get #isTurnTaken(): boolean {
     return this.#turn !== undefined && performance.now() - this.#turn.heardAtMs < silenceMsMax;
   }
@@ -145,7 +141,7 @@ export class Publisher {
   }
 
   #logIfOutdated(): void {
-    const isOutdated = this.#hasCaughtUp && this.isOutdated;
+    const isOutdated = this.#port.sequencer.hasCaughtUp && this.isOutdated;
     if (isOutdated && !this.#wasOutdated) {
       const why =
         'the orderers may prune blocks that it needs, and a backup would then lack the tree. If this recurs, the channel gets too many transactions while a snapshot is written, or a faulty gateway keeps the turn to write one';
@@ -184,7 +180,7 @@ export class Publisher {
   #remind(): void {
     const { appliedChain, sequencer } = this.#port;
     const newest = this.#newest;
-    if (!this.#hasCaughtUp || this.#isReminding || !appliedChain.head.config.settings.hardened)
+    if (!sequencer.hasCaughtUp || this.#isReminding || !appliedChain.head.config.settings.hardened)
       return;
     if (!newest?.isCompared || shareOfKeptBlocks(appliedChain, newest.reminded) < reminderShare)
       return;
@@ -198,7 +194,7 @@ export class Publisher {
 
   #askForTurn(): void {
     const { appliedChain, sequencer } = this.#port;
-    if (!this.#hasCaughtUp || this.#isStarting || this.#isTurnTaken) return;
+    if (!sequencer.hasCaughtUp || this.#isStarting || this.#isTurnTaken) return;
     const isWriting = this.#turn?.gateway === sequencer.gateway && sequencer.waitingMs > 0;
     if (isWriting || !allowsPruning(appliedChain)) return;
     const newest = this.#newest;
@@ -219,8 +215,8 @@ export class Publisher {
   #onStart(creator: string, gateway: number): void {
     const { appliedChain, credentials, sequencer } = this.#port;
     // Old blocks do not show whether the previous turn had timed out, so each start in them begins a turn.
-    if (this.#hasCaughtUp && this.#isTurnTaken) return;
-    const snapshot = this.#hasCaughtUp ? encodeSnapshot(appliedChain, credentials) : undefined;
+    if (sequencer.hasCaughtUp && this.#isTurnTaken) return;
+    const snapshot = sequencer.hasCaughtUp ? encodeSnapshot(appliedChain, credentials) : undefined;
     const isOwn = gateway === sequencer.gateway;
     const digest = snapshot === undefined || isOwn ? undefined : computeDigest(snapshot);
     const position = positionOf(appliedChain);

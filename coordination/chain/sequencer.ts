@@ -82,6 +82,11 @@ export class Sequencer {
     this.#port = port;
   }
 
+  /** True once a bundle is confirmed: all blocks before it have then been applied. */
+  get hasCaughtUp(): boolean {
+    return this.confirmedAtMs > 0;
+  }
+
   /** How long the bundle under way has waited; 0 if there is none. */
   get waitingMs(): number {
     return this.#sent === undefined ? 0 : performance.now() - this.#sent.sentAtMs;

@@ -115,15 +115,12 @@ export const storeSnapshot = (file: string, content: Iterable<Uint8Array> | Read
  * Throws an Error with the reason unless the file is an intact snapshot of a trusted gateway. `position`: its
  * place in the chain, if that is known. It replaces the config blocks in the file, which no other gateway has compared.
  */
-export async function readSnapshot(
+export function readSnapshot(
   file: string,
   credentials: Credentials,
   position?: ChainPosition,
 ): Promise<SnapshotDigests & { readonly appliedChain: AppliedChain }> {
-  const handle = await open(file, 'r');
-  try {
-    const chunks = new ChunkReader(handle, (await handle.stat()).size);
-    const magic = (await chunks.read(magicBytes)).toString('latin1');
+  return readChunks(file, async (magic, chunks) => {
     if (!magicPattern.test(magic))
       throw new Error('the file is not a snapshot of a gateway, or one of a later version');
     const first = await chunks.nextHashed();
@@ -142,18 +139,21 @@ export async function readSnapshot(
       );
     const appliedChain = new AppliedChain(credentials.crypto, head, configBlocks, state);
     return { appliedChain, ...digests };
-  } finally {
-    await handle.close();
-  }
+  });
 }
 
 /** Reads only the first chunk. Throws an Error unless the file begins like a snapshot of this chain. */
-export async function readSnapshotPosition(file: string, credentials: Credentials) {
+export const readSnapshotPosition = (file: string, credentials: Credentials) =>
+  readChunks(file, async (_, chunks) => readPosition(await chunks.next(), credentials));
+
+async function readChunks<T>(
+  file: string,
+  read: (magic: string, chunks: ChunkReader) => Promise<T>,
+) {
   const handle = await open(file, 'r');
   try {
     const chunks = new ChunkReader(handle, (await handle.stat()).size);
-    await chunks.read(magicBytes);
-    return readPosition(await chunks.next(), credentials);
+    return await read((await chunks.read(magicBytes)).toString('latin1'), chunks);
   } finally {
     await handle.close();
   }

@@ -84,8 +84,8 @@ export class NodeConnection {
     return () => stream.stop();
   }
 
-  /** Whether the orderer says that it is ready, and which blocks it has. */
-  async state(signal: AbortSignal): Promise<{ isReady: boolean; height: number; oldest: number }> {
+  /** Whether the orderer says that it is ready, and which blocks it has. `oldest` is the first that it has not pruned. */
+  async state(signal: AbortSignal) {
     const { height, oldest } = await this.#source.state(signal);
     const readiness = await this.#fetch(`${this.url.replace(/\/$/, '')}/readyz`, { signal });
     await readBody(readiness, responseBytesMax);

@@ -207,7 +207,7 @@ export class Gateway {
     const { obstacle, sequencer } = this.follower;
     if (obstacle !== undefined)
       for (const connection of this.#bySession.values()) connection.close(obstacle);
-    else if (sequencer.confirmedAtMs > 0) {
+    else if (sequencer.hasCaughtUp) {
       this.#onReady?.();
       this.#onReady = undefined;
     }

@@ -74,7 +74,7 @@ export function openSession(
   };
 
   // A gateway that is catching up passes through states that the end of the chain no longer has.
-  const hasCaughtUp = follower.sequencer.confirmedAtMs > 0;
+  const { hasCaughtUp } = follower.sequencer;
   const obstacle = hasCaughtUp ? follower.obstacle : undefined;
   if (obstacle !== undefined) connection.close(obstacle);
   else if (!Number.isSafeInteger(request.session)) expire();

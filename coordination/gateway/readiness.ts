@@ -6,17 +6,13 @@
  */
 import type { Follower } from '../chain/follower.ts';
 import type { Log } from '../chain/log.ts';
+import type { OrdererConnection } from '../chain/orderer-selector.ts';
 import { isListedGateway } from '../chain/snapshot-file.ts';
 
-export type OrdererState = {
-  readonly isReady: boolean;
-  readonly height: number;
-  /** The first block that it has not pruned. */
-  readonly oldest: number;
-};
+export type OrdererState = Awaited<ReturnType<OrdererProbe>>;
 
 /** Asks one orderer. Rejects if it does not respond, at the latest when the signal aborts. */
-export type OrdererProbe = (signal: AbortSignal) => Promise<OrdererState>;
+export type OrdererProbe = OrdererConnection['state'];
 
 export type ReadinessOptions = {
   readonly probes: readonly OrdererProbe[];
@@ -63,7 +59,7 @@ export class Readiness {
     if (obstacle !== undefined) return obstacle;
     const isWriter =
       config.settings.writers === 'anyone' || isListedGateway(config, this.#options.creator);
-    const hasCaughtUp = sequencer.confirmedAtMs > 0;
+    const { hasCaughtUp } = sequencer;
     if (hasCaughtUp && isWriter && sequencer.waitingMs < cutOffMs) return undefined;
     const state = hasCaughtUp
       ? 'the writes of this gateway are not ordered'
@@ -108,7 +104,7 @@ export class Readiness {
   }
 
   #logChange(): void {
-    if (this.#follower.sequencer.confirmedAtMs <= 0) return;
+    if (!this.#follower.sequencer.hasCaughtUp) return;
     const why = this.whyNotServing;
     const isServing = why === undefined;
     if (isServing !== this.#wasServing)

@@ -21,6 +21,7 @@
 import type { Lane, Sequencer } from '../chain/sequencer.ts';
 import { isDue } from '../state/execute.ts';
 import { unfinishedImportZxid } from '../state/import-mark.ts';
+import { expiryOf } from '../state/sessions.ts';
 import type { Session, State } from '../state/state.ts';
 import type { ServedClient } from './served-client.ts';
 
@@ -132,13 +133,14 @@ export class SessionKeeper {
     if (now + sweepIntervalMs - confirmedAtMs > heartbeatMs) this.#sequencer.heartbeat();
   }
 
-  #expire({ id, gateway, connections }: Session): void {
+  #expire(session: Session): void {
+    const { id } = session;
     if (this.#expiring.has(id)) return;
     this.#expiring.add(id);
     this.#connections.get(id)?.close('the client was silent for the timeout of its session');
-    const lastBundle = this.#bundles.get(gateway)!.number;
-    const operation = { kind: 'expire', session: id, connections, lastBundle } as const;
-    this.#sequencer.submit(this.#lane, operation, () => this.#expiring.delete(id));
+    this.#sequencer.submit(this.#lane, expiryOf(this.#state, session), () =>
+      this.#expiring.delete(id),
+    );
   }
 
   /** Has the containers and the nodes with a TTL deleted that are due. */

@@ -11,6 +11,7 @@ import { isSuper, superIdentity } from '../state/acl.ts';
 import { createImportMark, importMarkPath, unfinishedImportZxid } from '../state/import-mark.ts';
 import type { Operation } from '../state/operations.ts';
 import { isQuotaStatistics } from '../state/quota.ts';
+import { expiryOf } from '../state/sessions.ts';
 import { type Node, newNode, Tree } from '../state/tree.ts';
 import { configPath, isInSubtree, parentOf, quotaRoot, systemPaths } from '../wire/paths.ts';
 import { anyVersion, codes, opcodes } from '../wire/protocol.ts';
@@ -166,12 +167,11 @@ function findLeftovers(tree: Tree, nodes: ReadonlyMap<string, Node>): Node[] {
 
 /** An earlier import that still runs would overwrite nodes after this one has ended. */
 async function endOtherImports(link: OperatorLink, own: number): Promise<void> {
-  const { sessions, gateways } = link.state;
-  for (const { id, identities, connections, gateway } of [...sessions.values()]) {
+  for (const session of [...link.state.sessions.values()]) {
+    const { id, identities } = session;
     // A client with all permissions has its address as another identity.
     if (id >= own || identities.length !== 1 || !isSuper(identities)) continue;
-    const { lastBundle } = gateways.get(gateway)!;
-    const { code } = await link.submit({ kind: 'expire', session: id, connections, lastBundle });
+    const { code } = await link.submit(expiryOf(link.state, session));
     if (code === codes.badVersion) throw new OperatorError('another import is running');
   }
 }

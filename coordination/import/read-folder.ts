@@ -11,25 +11,7 @@ import { Replay, type ReplayStart } from './replay.ts';
 import { SourceTree } from './source-tree.ts';
 import { parseSnapshot, snapshotBytesMax } from './zookeeper-snapshot.ts';
 
-export type ZooKeeperState = {
-  /** Each after its parent. Ephemeral nodes are left out. */
-  readonly nodes: readonly Node[];
-  readonly ephemeralCount: number;
-  /** The snapshot; undefined if the logs have all transactions. */
-  readonly file: string | undefined;
-  /** No write of that ZooKeeper has a higher one. */
-  readonly zxid: number;
-  /** Number of transactions after the snapshot. */
-  readonly transactionCount: number;
-  /** False if no transaction log was there, so that later writes cannot be ruled out. */
-  readonly hasLogs: boolean;
-  /** True if the tree has the digest that ZooKeeper has recorded for it. */
-  readonly isVerified: boolean;
-  /** Why the nodes may not be the last state of that server. */
-  readonly defect: string | undefined;
-  /** What was passed over, as ZooKeeper passes over it. */
-  readonly warnings: readonly string[];
-};
+export type ZooKeeperState = Readonly<Awaited<ReturnType<typeof readZooKeeper>>>;
 
 /** Of `snapshot.1a` and `log.1a`; undefined for other files. */
 function zxidOf(file: string, kind: 'snapshot' | 'log'): number | undefined {
@@ -52,7 +34,7 @@ async function listFiles(folder: string, kind: 'snapshot' | 'log'): Promise<stri
  * `path`: a data folder, or one snapshot. `logFolder`: by default that of the snapshots. Throws an
  * OperatorError if there is nothing to begin with.
  */
-export async function readZooKeeper(path: string, logFolder?: string): Promise<ZooKeeperState> {
+export async function readZooKeeper(path: string, logFolder?: string) {
   const isFolder = (await stat(path)).isDirectory();
   const snapshots = isFolder ? await listFiles(path, 'snapshot') : [path];
   const logs = await listFiles(logFolder ?? (isFolder ? path : dirname(path)), 'log');
@@ -67,12 +49,18 @@ export async function readZooKeeper(path: string, logFolder?: string): Promise<Z
     warnings.push(`the server did not finish its last transaction, in ${replay.tornAt}`);
   const nodes = [...replay.tree.nodes.values()].filter(({ owner }) => owner === 0);
   return {
-    nodes: nodes.sort((a, b) => a.path.length - b.path.length),
+    /** Each after its parent. Ephemeral nodes are left out. */
+    nodes: nodes.sort((a, b) => a.path.length - b.path.length) as readonly Node[],
     ephemeralCount: replay.tree.nodes.size - nodes.length,
+    /** The snapshot; undefined if the logs have all transactions. */
     file,
+    /** No write of that ZooKeeper has a higher one. */
     zxid: Math.max(replay.zxid, start.newestZxid),
+    /** Number of transactions after the snapshot. */
     transactionCount: replay.transactionCount,
+    /** False if no transaction log was there, so that later writes cannot be ruled out. */
     hasLogs: logs.length > 0,
+    /** What was passed over, as ZooKeeper passes over it. */
     warnings,
     ...replay.conclude(),
   };

@@ -15,21 +15,14 @@ import {
   ttlOwner,
 } from './source-tree.ts';
 
-export type SourceTransaction = {
-  readonly zxid: number;
-  readonly timeMs: number;
-  /** Undefined if the type is unknown, or its fields are malformed. */
-  readonly writes: readonly SourceWrite[] | undefined;
-  readonly type: number;
-  /** Of the tree after this transaction. */
-  readonly digest: number | undefined;
-};
+export type SourceTransaction = Readonly<ReturnType<typeof parseTransaction>>;
 
 /** Types that are no requests of clients. */
 const types = { createSession: -10, deleteContainer: 20 } as const;
 const digestBytes = 12;
 
-export function parseTransaction(content: Buffer): SourceTransaction {
+/** `writes`: undefined if the type is unknown, or its fields are malformed. `digest`: of the tree after the transaction. */
+export function parseTransaction(content: Buffer) {
   const reader = new JuteReader(content);
   const [session] = [readOwner(reader), reader.int()];
   const [zxid, timeMs, type] = [reader.long(), reader.long(), reader.int()];

@@ -7,22 +7,17 @@ import type { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import { treeBytesMax } from '../../ledger/coordination/kept-blocks.ts';
 import { frameBytesMax } from '../wire/protocol.ts';
 
-export type Limits = {
+/** Also the lowest values. Their order is that of their encoding. */
+export const defaultLimits = {
   /** The size of a client's request, as `jute.maxbuffer` in ZooKeeper. */
-  readonly requestBytes: number;
-  /** The sum of `nodeBytes` of all nodes. */
-  readonly treeBytes: number;
-  readonly sessions: number;
-  readonly ephemeralsPerSession: number;
-};
-
-/** Also the lowest values. */
-export const defaultLimits: Limits = {
   requestBytes: frameBytesMax,
+  /** The sum of `nodeBytes` of all nodes. */
   treeBytes: 2 ** 30,
   sessions: 100_000,
   ephemeralsPerSession: 100_000,
 };
+
+export type Limits = Readonly<typeof defaultLimits>;
 
 export const highestLimits: Limits = {
   requestBytes: 2 ** 26,
@@ -31,13 +26,7 @@ export const highestLimits: Limits = {
   ephemeralsPerSession: 1_000_000,
 };
 
-/** In the order of their encoding. */
-export const limitNames = [
-  'requestBytes',
-  'treeBytes',
-  'sessions',
-  'ephemeralsPerSession',
-] as const;
+export const limitNames = Object.keys(defaultLimits) as readonly (keyof Limits)[];
 
 export const areValidLimits = (limits: Limits): boolean =>
   limitNames.every(
@@ -51,9 +40,5 @@ export function writeLimits(writer: JuteWriter, limits: Limits): void {
   for (const name of limitNames) writer.long(limits[name]);
 }
 
-export const readLimits = (reader: JuteReader): Limits => ({
-  requestBytes: reader.long(),
-  treeBytes: reader.long(),
-  sessions: reader.long(),
-  ephemeralsPerSession: reader.long(),
-});
+export const readLimits = (reader: JuteReader): Limits =>
+  Object.fromEntries(limitNames.map((name) => [name, reader.long()])) as Limits;

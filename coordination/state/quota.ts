@@ -7,7 +7,7 @@ import { JuteReader, toBuffer } from '../../ledger/coordination/jute.ts';
 import { isInSubtree, parentOf, quotaRoot } from '../wire/paths.ts';
 import { opcodes } from '../wire/protocol.ts';
 import { copyNode, dataLength, type Node, type Tree } from './tree.ts';
-import { readParts } from './write-requests.ts';
+import { readOpcode, readParts } from './write-requests.ts';
 
 const limitsName = '/zookeeper_limits';
 const statisticsName = '/zookeeper_stats';
@@ -79,14 +79,11 @@ const newQuotasMax = 4;
  * rules for old blocks cannot change: such a request loses its parts here, and gets the code −5.
  */
 export function limitNewQuotas(request: Uint8Array): Uint8Array {
-  const reader = new JuteReader(request);
-  let opcode = reader.int();
-  if (opcode === opcodes.once) [, , opcode] = [reader.long(), reader.long(), reader.int()];
+  const { opcode, bodyAt } = readOpcode(request);
   if (opcode !== opcodes.multi || !toBuffer(request).includes(statisticsName)) return request;
-  const header = request.subarray(0, request.length - reader.remaining);
-  const parts = readParts(reader) ?? [];
+  const parts = readParts(new JuteReader(request.subarray(bodyAt))) ?? [];
   const quotas = parts.filter(({ kind, path }) => kind === 'create' && isQuotaStatistics(path));
-  return quotas.length > newQuotasMax ? header : request;
+  return quotas.length > newQuotasMax ? request.subarray(0, bodyAt) : request;
 }
 
 function withUsage(statistics: Node, count: number, bytes: number): Node {

@@ -58,6 +58,16 @@ export function authenticate(session: Session, identity: Identity): Code {
   return codes.ok;
 }
 
+/** The operation that ends a session, unless its client or its gateway is heard after this state. */
+export function expiryOf({ gateways }: State, { id, gateway, connections }: Session): Operation {
+  return {
+    kind: 'expire',
+    session: id,
+    connections,
+    lastBundle: gateways.get(gateway)!.lastBundle,
+  };
+}
+
 /** Deletes the session and its ephemeral nodes. */
 export function endSession(state: State, session: Session, transaction: Transaction): void {
   const { tree } = state;

@@ -14,7 +14,7 @@ import {
   writeAcl,
 } from '../wire/protocol.ts';
 import { parseIpv6Range } from './ipv6.ts';
-import { readWriteRequest, type WriteRequest } from './write-requests.ts';
+import { readOpcode, readWriteRequest, type WriteRequest } from './write-requests.ts';
 
 const isTranslated = ({ scheme, id }: Identity): boolean =>
   scheme === 'sasl' || (scheme === 'ip' && parseIpv6Range(id) !== undefined);
@@ -71,14 +71,6 @@ export function replaceAcls(
     if (writer.length > bytesMax) return request.subarray(0, readOpcode(request).bodyAt);
   }
   return writer.raw(request.subarray(copied)).finish();
-}
-
-/** The opcode of a request, or that within `once`. */
-function readOpcode(request: Uint8Array): { opcode: number; bodyAt: number } {
-  const reader = new JuteReader(request);
-  let opcode = reader.int();
-  if (opcode === opcodes.once) [, , opcode] = [reader.long(), reader.long(), reader.int()];
-  return { opcode, bodyAt: request.length - reader.remaining };
 }
 
 /** `aclAt`: where its ACL begins in the request, if it has one. */

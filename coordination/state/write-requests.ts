@@ -1,5 +1,5 @@
 /** Parses the requests of clients that change the tree. */
-import type { JuteReader } from '../../ledger/coordination/jute.ts';
+import { JuteReader } from '../../ledger/coordination/jute.ts';
 import { type AclEntry, createFlags, opcodes, readAcl, readPartHeader } from '../wire/protocol.ts';
 
 type Target = { readonly path: string; readonly version: number };
@@ -22,6 +22,14 @@ export type WriteRequest =
   | (Target & { readonly kind: 'setData'; readonly data: string | null })
   | (Target & { readonly kind: 'setAcl'; readonly acl: readonly AclEntry[] })
   | { readonly kind: 'add'; readonly path: string; readonly amount: number };
+
+/** The opcode of a request, or that within `once`. */
+export function readOpcode(request: Uint8Array): { opcode: number; bodyAt: number } {
+  const reader = new JuteReader(request);
+  let opcode = reader.int();
+  if (opcode === opcodes.once) [, , opcode] = [reader.long(), reader.long(), reader.int()];
+  return { opcode, bodyAt: request.length - reader.remaining };
+}
 
 /** Undefined if the opcode is another one. The caller checks `reader.isValid`. */
 export function readWriteRequest(opcode: number, reader: JuteReader): WriteRequest | undefined {
