@@ -14,7 +14,7 @@ import { oneOfMany } from '../../orderer/host/channels/open-storage.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import { transportOpener } from '../../orderer/transport/open-transport.ts';
-import { RemoteToken } from '../hsm/token-port.ts';
+import { connectToToken } from '../hsm/token-port.ts';
 import { holdByLoad, holdForBatchTimeout } from './batch-hold.ts';
 import { journalOwner, readGenesisBlock, readJoinBlock } from './channel-folder.ts';
 import { createClientRules } from './client-rules.ts';
@@ -63,7 +63,7 @@ const idleTimeoutMs = 2_000;
 
 export async function openKind(context: Context) {
   const { folder, setup, emit, keyPort } = context;
-  const token = keyPort && new RemoteToken(keyPort);
+  const token = keyPort && connectToToken(keyPort);
   const credentials = new OwnCredentials(() => setup().credentials, token);
   const joinBlock = await readJoinBlock(folder);
   const others = new OtherOrderers(joinBlock ?? (await readGenesisBlock(folder)), credentials);
