@@ -6,7 +6,7 @@
 import { EvictionOrder } from '../../../base/limits/eviction-order.ts';
 import type { Call, CallPort } from './call.ts';
 
-export type CallCounts = {
+type CallCounts = {
   /** Calls of clients that have shown credentials. */
   readonly callsMax: number;
   readonly anonymousCallsMax: number;

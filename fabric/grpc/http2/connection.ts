@@ -6,8 +6,8 @@
 import type { Socket } from 'node:net';
 import { keepConnection } from '../../../base/limits/connection-limit.ts';
 import { type Call, receiveWindowBytes } from './call.ts';
-import { checkFrame, protocolFault } from './frame-rules.ts';
-import { FrameWriter, windowBytesMax } from './frame-writer.ts';
+import { checkFrame } from './frame-rules.ts';
+import { FrameWriter } from './frame-writer.ts';
 import {
   encodeFrameHeader,
   encodeGoAway,
@@ -18,7 +18,11 @@ import {
   FrameReader,
   frameFlags,
   frameTypes,
+  initialWindowBytes,
+  protocolFault,
   unpad,
+  windowBytesMax,
+  windowTooLarge,
 } from './frames.ts';
 import { HeaderReader } from './header-reader.ts';
 import { headerListBytesMax } from './headers.ts';
@@ -26,12 +30,7 @@ import { type CountOverhead, createOverheadLimit } from './overhead-limit.ts';
 import { PacedInput } from './paced-input.ts';
 import { type Keepalive, PingGuard } from './ping-guard.ts';
 import { encodeSettings, readSettings, settingNumbers } from './settings.ts';
-import {
-  initialWindowBytes,
-  type StreamDependencies,
-  type StreamPort,
-  Streams,
-} from './streams.ts';
+import { type StreamDependencies, type StreamPort, Streams } from './streams.ts';
 
 export type ConnectionDependencies = StreamDependencies & {
   readonly limits: {
@@ -239,7 +238,6 @@ export class Connection implements StreamPort {
     const bytes = payload.readUInt32BE() % 2 ** 31;
     if (stream !== 0) return this.#streams.onWindowUpdate(stream, bytes);
     if (bytes === 0) return protocolFault('WINDOW_UPDATE has no increment');
-    if (this.#writer.addWindow(bytes)) return undefined;
-    return { code: errorCodes.flowControl, why: 'a window is too large' };
+    return this.#writer.addWindow(bytes) ? undefined : windowTooLarge;
   }
 }

@@ -3,13 +3,20 @@
  * and the messages of all calls in turns, as fast as the client reads.
  */
 import type { Call, CallPort } from './call.ts';
-import { encodeFrameHeader, encodeNumber, errorCodes, frameFlags, frameTypes } from './frames.ts';
+import {
+  encodeFrameHeader,
+  encodeNumber,
+  errorCodes,
+  frameBytesMax,
+  frameFlags,
+  frameTypes,
+  initialWindowBytes,
+  windowBytesMax,
+} from './frames.ts';
 import { responseHeaders } from './grpc-status.ts';
 import { emptyTableUpdate } from './headers.ts';
 import { settingNumbers } from './settings.ts';
 
-/** Limit of HTTP/2 for what a client accepts. */
-export const windowBytesMax = 2 ** 31 - 1;
 /** Bytes of messages and trailers in one write. */
 const writeBytesMax = { anonymous: 16_384, authenticated: 262_144 };
 /**
@@ -24,7 +31,7 @@ export class FrameWriter {
   /** True if a response was sent since the last ping of the client. */
   hasResponded = false;
   /** Largest frame that the client accepts. */
-  #frameBytesMax = 16_384;
+  #frameBytesMax = frameBytesMax;
   /** True if the client has set the size of its header table since the last headers. */
   #owesTableUpdate = false;
   readonly #port: Port;
@@ -36,7 +43,7 @@ export class FrameWriter {
   /** Calls that wait until the client accepts more on this connection. */
   readonly #blocked = new Set<Call>();
   /** Bytes that the client accepts now, of all calls together. */
-  #window = 65_535;
+  #window = initialWindowBytes;
 
   /** `onEnd` is called when the last frame of a call is sent. */
   constructor(port: Port, onEnd: (call: Call) => void) {

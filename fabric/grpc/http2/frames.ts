@@ -37,6 +37,8 @@ export const errorCodes = {
 /** Why a connection is closed. */
 export type Fault = { readonly code: number; readonly why: string };
 
+export const protocolFault = (why: string): Fault => ({ code: errorCodes.protocol, why });
+
 export type Frame = {
   readonly type: number;
   readonly flags: number;
@@ -48,6 +50,12 @@ export type Frame = {
 /** Largest payload of a frame that we accept; the default of HTTP/2. */
 export const frameBytesMax = 16_384;
 const frameHeaderBytes = 9;
+
+/** Limit of HTTP/2 for a window of flow control. */
+export const windowBytesMax = 2 ** 31 - 1;
+/** What each side may send on a stream or connection before it has the settings of the other. */
+export const initialWindowBytes = 65_535;
+export const windowTooLarge: Fault = { code: errorCodes.flowControl, why: 'a window is too large' };
 
 export const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
@@ -118,7 +126,7 @@ export class FrameReader {
   /** The bytes [from, to) are the preface or a frame, or their beginning. */
   #readUnit(bytes: Buffer, from: number, to: number, onFrame: OnFrame): Fault | undefined {
     if (!this.isOpen && !bytes.subarray(from, to).equals(preface.subarray(0, to - from)))
-      return { code: errorCodes.protocol, why: 'the client does not speak HTTP/2' };
+      return protocolFault('the client does not speak HTTP/2');
     const unitBytes = this.#unitBytes(bytes, from, to);
     if (unitBytes > frameHeaderBytes + frameBytesMax)
       return {

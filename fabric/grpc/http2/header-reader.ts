@@ -1,5 +1,13 @@
 /** Puts the headers of a request together, which can have several frames. */
-import { errorCodes, type Fault, type Frame, frameFlags, frameTypes, unpad } from './frames.ts';
+import {
+  errorCodes,
+  type Fault,
+  type Frame,
+  frameFlags,
+  frameTypes,
+  protocolFault,
+  unpad,
+} from './frames.ts';
 import { HeaderDecoder, type Headers } from './headers.ts';
 
 /** Compressed headers of one request. */
@@ -11,7 +19,7 @@ export type Request = {
   readonly stream: number;
   /** True if the client sends nothing after the headers. */
   readonly isLast: boolean;
-  readonly headers: Headers | 'tooLarge' | 'malformed';
+  readonly headers: Headers;
 };
 
 export class HeaderReader {
@@ -35,7 +43,7 @@ export class HeaderReader {
       : undefined;
     const open = this.#open;
     if (part === undefined || open === undefined || open.stream !== frame.stream)
-      return { code: errorCodes.protocol, why: 'a frame with headers is malformed' };
+      return protocolFault('a frame with headers is malformed');
     const isComplete = (frame.flags & frameFlags.endHeaders) !== 0;
     // A copy: the view keeps the memory of all that was received with it.
     open.parts.push(isComplete ? part : Buffer.from(part));

@@ -80,8 +80,11 @@ const headerBytesExtra = 32;
 /** Limit for the headers of one request, counted like the table. Clients are told of it. */
 export const headerListBytesMax = 16_384;
 
-/** The headers by name; the last value of a repeated one. */
-export type Headers = ReadonlyMap<string, string>;
+/**
+ * The headers by name; the last value of a repeated one. `tooLarge`: they exceed the limit, and were dropped.
+ * `malformed`: they break a rule of RFC 9113, section 8.2 or 8.3, which ends their stream only.
+ */
+export type Headers = ReadonlyMap<string, string> | 'tooLarge' | 'malformed';
 
 /** Sets the size of the table of a decoder to 0. */
 export const emptyTableUpdate = Buffer.of(0x20);
@@ -104,12 +107,8 @@ export class HeaderDecoder {
   #input: Buffer = Buffer.alloc(0);
   #at = 0;
 
-  /**
-   * Undefined if the block is malformed, which ends the connection. Must see all blocks in their
-   * order. `tooLarge`: the headers exceed the limit, and were dropped. `malformed`: they break
-   * a rule of RFC 9113, section 8.2 or 8.3, which ends their stream only.
-   */
-  decode(block: Buffer): Headers | 'tooLarge' | 'malformed' | undefined {
+  /** Undefined if the block is malformed, which ends the connection. Must see all blocks in their order. */
+  decode(block: Buffer): Headers | undefined {
     this.#input = block;
     this.#at = 0;
     const headers = new Map<string, string>();

@@ -53,7 +53,7 @@ const unitsMs: Readonly<Record<string, number>> = {
   n: 1e-6,
 };
 
-export function checkRequest(headers: Headers | 'tooLarge' | 'malformed'): CheckedRequest {
+export function checkRequest(headers: Headers): CheckedRequest {
   if (headers === 'malformed') return malformed;
   if (headers === 'tooLarge') return { kind: 'call', path: undefined };
   for (const name of headers.keys())
@@ -82,7 +82,7 @@ function readTimeoutMs(text: string): number {
 }
 
 /** True for the headers of a request; false for trailers, which have no pseudo-headers. */
-export function isRequest(headers: Headers | 'tooLarge' | 'malformed'): boolean {
+export function isRequest(headers: Headers): boolean {
   const [first] = typeof headers === 'string' ? [] : headers.keys();
   return first?.startsWith(':') === true;
 }

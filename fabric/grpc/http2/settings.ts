@@ -1,5 +1,12 @@
 /** The settings that both sides of an HTTP/2 connection send (RFC 9113, section 6.5). */
-import { encodeFrameHeader, errorCodes, type Fault, frameTypes } from './frames.ts';
+import {
+  encodeFrameHeader,
+  errorCodes,
+  type Fault,
+  frameTypes,
+  protocolFault,
+  windowBytesMax,
+} from './frames.ts';
 
 export const settingNumbers = {
   headerTableBytes: 1,
@@ -12,7 +19,6 @@ export const settingNumbers = {
 
 const settingBytes = 6;
 const frameBytesRange = { min: 16_384, max: 16_777_215 };
-const windowMax = 2 ** 31 - 1;
 
 export function encodeSettings(settings: readonly (readonly [number, number])[]): Buffer {
   const payload = Buffer.alloc(settings.length * settingBytes);
@@ -39,11 +45,11 @@ export function readSettings(payload: Buffer): ReadonlyMap<number, number> | Fau
 
 function checkSetting(number: number, value: number): Fault | undefined {
   if (number === settingNumbers.enablePush && value > 1)
-    return { code: errorCodes.protocol, why: `the setting for push is ${value}` };
-  if (number === settingNumbers.initialWindow && value > windowMax)
+    return protocolFault(`the setting for push is ${value}`);
+  if (number === settingNumbers.initialWindow && value > windowBytesMax)
     return { code: errorCodes.flowControl, why: `the initial window has ${value} bytes` };
   const { min, max } = frameBytesRange;
   if (number === settingNumbers.frameBytesMax && (value < min || value > max))
-    return { code: errorCodes.protocol, why: `the largest frame has ${value} bytes` };
+    return protocolFault(`the largest frame has ${value} bytes`);
   return undefined;
 }

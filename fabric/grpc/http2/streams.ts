@@ -1,9 +1,17 @@
 /** The streams of one connection (RFC 9113, section 5): opens calls, and passes their frames to them. */
 import { Call, type CallHandler, type CallLimits, type CallPort, type Method } from './call.ts';
 import type { CallLimit } from './call-limit.ts';
-import { protocolFault } from './frame-rules.ts';
-import { type FrameWriter, windowBytesMax } from './frame-writer.ts';
-import { encodeNumber, errorCodes, type Fault, frameTypes } from './frames.ts';
+import type { FrameWriter } from './frame-writer.ts';
+import {
+  encodeNumber,
+  errorCodes,
+  type Fault,
+  frameTypes,
+  initialWindowBytes,
+  protocolFault,
+  windowBytesMax,
+  windowTooLarge,
+} from './frames.ts';
 import type { GrpcStatus } from './grpc-status.ts';
 import type { Request } from './header-reader.ts';
 import { checkRequest, isRequest } from './request-rules.ts';
@@ -24,8 +32,6 @@ export interface StreamPort extends CallPort {
   onIdle(): void;
 }
 
-/** What each side may send on a stream or connection before it has the settings of the other. */
-export const initialWindowBytes = 65_535;
 /** Changing the windows of this number of calls counts as one frame of overhead. */
 const windowChangesPerFrame = 100;
 const noData = Buffer.alloc(0);
@@ -112,8 +118,7 @@ export class Streams {
     this.#callWindow = bytes;
     for (const call of this.#calls.values()) {
       call.sendWindow += change;
-      if (call.sendWindow > windowBytesMax)
-        return { code: errorCodes.flowControl, why: 'a window is too large' };
+      if (call.sendWindow > windowBytesMax) return windowTooLarge;
       if (call.hasData) this.#writer.schedule(call);
     }
     return this.#port.addOverhead(this.#calls.size / windowChangesPerFrame);
