@@ -2,7 +2,6 @@
 import type { AddressInfo, Server } from 'node:net';
 import { hostname } from 'node:os';
 import { gauge } from '../base/metrics/metric.ts';
-import { fastestCrypto } from '../ledger/crypto/sodium.ts';
 import { buildApiServer, createRandomServerKeys } from '../orderer/host/api-server.ts';
 import { Host } from '../orderer/host/host.ts';
 import { listen } from '../orderer/host/listen.ts';
@@ -89,7 +88,6 @@ async function open(
   closers: Closers,
 ): Promise<Omit<Orderer, 'close'>> {
   const { general, admin, cluster, participation } = settings;
-  const crypto = fastestCrypto;
   const log = logs('orderer.common.server');
   for (const message of settings.warnings) log({ level: 'warn', message });
   const host = new Host({
@@ -166,7 +164,6 @@ async function open(
     const server = new GrpcServer({
       registrar,
       identity,
-      crypto,
       getTls: credentials.filesOf(name),
       settings: general,
       metrics: serverMetrics,
@@ -182,16 +179,11 @@ async function open(
     : grpc;
 
   const { hasExpirationChecks } = general;
+  const adminLog = logs('orderer.admin');
   const adminServer = createParticipationServer({
     registrar,
-    crypto,
     updateConfig: async (channel, envelope) => {
-      const filters = {
-        crypto,
-        hasExpirationChecks,
-        log: logs('orderer.admin'),
-        nowMs: Date.now(),
-      };
+      const filters = { hasExpirationChecks, log: adminLog, nowMs: Date.now() };
       const { status, info } = await submitConfigUpdate(channel, envelope, identity, filters);
       return status === 200 ? undefined : info;
     },
@@ -205,8 +197,8 @@ async function open(
     readWarnings: () => host.status().warnings,
     ...participation,
     names: [admin.listen.host, hostname()],
-    getTls: credentials.ofHttpServer('admin', logs('orderer.admin')),
-    log: logs('orderer.admin'),
+    getTls: credentials.ofHttpServer('admin', adminLog),
+    log: adminLog,
   });
   closers.push(() => closeHttpServer(adminServer));
   const adminAddress = await listenAt(adminServer, admin.listen, 'Admin.ListenAddress');

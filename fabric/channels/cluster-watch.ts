@@ -65,7 +65,11 @@ export class ClusterWatch {
     this.#view = undefined;
     this.#isConnecting = true;
     if (self === 0) this.stop();
-    else this.#reportTimer ??= setInterval(() => this.#report(), reportIntervalMs).unref();
+    else
+      this.#reportTimer ??= setInterval(
+        () => this.#log.onInterval(this.#connected, this.self),
+        reportIntervalMs,
+      ).unref();
     this.self = self;
     this.isEvicted = isEvicted || (this.isEvicted && self === 0);
     if (isEvicted) this.#log.onEviction();
@@ -133,9 +137,5 @@ export class ClusterWatch {
     this.hasLostLeader = true;
     this.#log.onLeaderLost(this.self, this.#lastLeader, this.#ids.length);
     this.#onChange();
-  }
-
-  #report(): void {
-    this.#log.onInterval(this.#connected, this.self);
   }
 }

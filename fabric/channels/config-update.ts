@@ -3,7 +3,7 @@
  * envelope with that config which this orderer signs.
  */
 import { randomBytes } from 'node:crypto';
-import type { Crypto } from '../../ledger/crypto-interface.ts';
+import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { carryCounters } from '../../ledger/fabric/counters-in-force.ts';
 import { proposeUpdate, wrapConfig } from '../../ledger/fabric/update.ts';
@@ -13,19 +13,8 @@ import type { Log } from '../../orderer/observability/log.ts';
 import { cannotSign, withSignatures } from '../../orderer/signing/orderer-signer.ts';
 import type { OrdererIdentity } from '../settings/local-msp.ts';
 import { type Channel, isLeaderless, isRaft, type OrderResult } from './channel.ts';
-import {
-  checkEnvelope,
-  checkWriter,
-  type FilterOptions,
-  type SubmissionResult,
-} from './envelope-filters.ts';
-import {
-  canonicalBytes,
-  type Envelope,
-  malformedSignatureHeader,
-  readEnvelope,
-  readHeaders,
-} from './envelope-headers.ts';
+import { applyFilters, type FilterOptions, type SubmissionResult } from './envelope-filters.ts';
+import { canonicalBytes, type Envelope, readEnvelope } from './envelope-headers.ts';
 import { accepted, noLeader, toSubmissionResult } from './order-result.ts';
 import { findIdentityMismatch, findQuorumLoss, type IsListening } from './quorum-loss.ts';
 
@@ -41,7 +30,6 @@ const watchedMax = 16;
 const watchedCounts = new WeakMap<Channel, number>();
 
 export type UpdateOptions = FilterOptions & {
-  readonly crypto: Crypto;
   readonly log?: Log;
   /** By default, a connection to the address is tried. */
   readonly isListening?: IsListening;
@@ -150,10 +138,10 @@ type Attempt = SubmissionResult & { readonly isOutdated?: boolean };
 async function orderUpdate(options: Update): Promise<Attempt> {
   const { channel, envelope, bytes: lastUpdate, identity } = options;
   const { config } = channel;
-  const initial = applyFilters(channel, envelope, options);
+  const initial = applyFilters(config, envelope, options);
   if (initial !== undefined)
     return { ...initial, info: `${prefix} initial checks: ${initial.info}` };
-  const proposal = proposeUpdate(options.crypto, config, lastUpdate);
+  const proposal = proposeUpdate(crypto, config, lastUpdate);
   if (proposal.kind === 'rejected') return { status: proposal.status, info: proposal.why };
   if (isLeaderless(channel)) return noLeader;
   const content = {
@@ -173,29 +161,15 @@ async function orderUpdate(options: Update): Promise<Attempt> {
   );
   if (configEnvelope === undefined) return { status: 503, info: cannotSign };
   const wrapped = readEnvelope(configEnvelope);
-  const final = wrapped && applyFilters(channel, wrapped, options);
+  const final = wrapped && applyFilters(channel.config, wrapped, options);
   if (final !== undefined) return { ...final, info: `${prefix} final checks: ${final.info}` };
   const hazard =
-    findWrappedHazard(options.crypto, config.bytes, configEnvelope) ??
+    findWrappedHazard(crypto, config.bytes, configEnvelope) ??
     findIdentityMismatch(channel, proposal.next, identity) ??
     (await findQuorumLoss(channel, proposal.next, options.isListening));
   const context = `error applying config update to existing channel '${channel.name}'`;
   if (hazard !== undefined) return { status: 400, info: `${context}: ${hazard}` };
   return resultOfConfig(await channel.order(configEnvelope, true));
-}
-
-function applyFilters(
-  { config }: Channel,
-  envelope: Envelope,
-  options: FilterOptions,
-): SubmissionResult | undefined {
-  const headers = readHeaders(envelope.payload);
-  if (typeof headers === 'string') return { status: 400, info: headers };
-  const { creator } = headers;
-  if (creator === undefined) return { status: 400, info: malformedSignatureHeader };
-  return (
-    checkEnvelope(config, envelope, creator, options) ?? checkWriter(config, envelope, creator)
-  );
 }
 
 /** The config was valid, so a failure now is temporary, such as another update that came first. */

@@ -5,6 +5,7 @@
 
 import { createHash, X509Certificate } from 'node:crypto';
 import { type Call, type Client, status as codes, type ServiceError } from '@grpc/grpc-js';
+import { parseBlockHeader } from '../../ledger/block.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { concat, empty, FieldReader, getBytes, getUint, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
@@ -37,7 +38,6 @@ const longPollMs = 20_000;
 const responseTimeoutMs = 30_000;
 /** An orderer tries for a second to rule out newer blocks. */
 const confirmationTimeoutMs = 3_000;
-const hashBytesMax = 32;
 
 const paths = { orderer: '/orderer.AtomicBroadcast/Deliver', peer: '/protos.Deliver/Deliver' };
 const raw = (message: Uint8Array): Buffer => Buffer.from(message);
@@ -107,13 +107,10 @@ export class DeliverClient implements RemoteChain {
     const range = [from, to - 1] as const;
     const options = concat([failIfNotReady, bestEffort, headersOnly]);
     await this.#seek(range, options, responseTimeoutMs, (block) => {
-      const header = new FieldReader(getBytes(block, proto.Block.header));
-      const [number, previousHash, dataHash] = [
-        header.uint(proto.BlockHeader.number),
-        header.bytes(proto.BlockHeader.previousHash),
-        header.bytes(proto.BlockHeader.dataHash),
-      ];
-      if (previousHash.length > hashBytesMax || dataHash.length > hashBytesMax) return false;
+      const header = parseBlockHeader(block);
+      if (header === undefined) return false;
+      // A copy, because the views would keep the whole block in memory.
+      const { number, previousHash, dataHash } = header;
       headers.push({
         number,
         previousHash: Uint8Array.from(previousHash),
@@ -215,12 +212,13 @@ type SharedConnection = {
   readonly certificateHash: Uint8Array;
   /** Call it after a failure. Later users then connect anew, and do not inherit gRPC's pause before a retry. */
   retire(): void;
-  /** Each user calls it once. The last one closes the connection. */
+  /** Each user increases this number, and later calls `release` once. The last one closes the connection. */
+  users: number;
   release(): void;
 };
 
 /** By address and TLS settings, so that channels which trust other authorities share nothing. */
-const offered = new Map<string, { readonly connection: SharedConnection; users: number }>();
+const offered = new Map<string, SharedConnection>();
 
 /**
  * Lets the channels of a thread share one connection to each other orderer. At its start every channel asks all
@@ -228,26 +226,22 @@ const offered = new Map<string, { readonly connection: SharedConnection; users: 
  */
 function shareConnection(address: string, tls: ClientTls | undefined): SharedConnection {
   const key = JSON.stringify([address, tls]);
-  const known = offered.get(key);
-  if (known !== undefined) {
-    known.users++;
-    return known.connection;
-  }
-  const connection: SharedConnection = {
+  const connection: SharedConnection = offered.get(key) ?? {
+    users: 0,
     certificateHash: tls
       ? createHash('sha256').update(new X509Certificate(tls.certificate).raw).digest()
       : empty,
     client: connectToOrderer(address, tls),
     retire() {
-      if (offered.get(key) === entry) offered.delete(key);
+      if (offered.get(key) === connection) offered.delete(key);
     },
     release() {
-      if (--entry.users > 0) return;
+      if (--connection.users > 0) return;
       connection.retire();
       connection.client.close();
     },
   };
-  const entry = { connection, users: 1 };
-  offered.set(key, entry);
+  connection.users++;
+  offered.set(key, connection);
   return connection;
 }

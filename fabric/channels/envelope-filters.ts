@@ -9,7 +9,7 @@ import { hasMaintenanceMode } from '../../ledger/fabric/capabilities.ts';
 import { accessPolicy, type FabricConfig } from '../../ledger/fabric/config.ts';
 import { fromUtf8, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import type { Envelope } from './envelope-headers.ts';
+import { type Envelope, malformedSignatureHeader, readHeaders } from './envelope-headers.ts';
 
 /** `status` is one of common.Status; `info` is empty if the envelope was accepted. */
 export type SubmissionResult = {
@@ -33,6 +33,21 @@ const expirationCapabilities = ['V1_1', 'V1_4_2', 'V2_0'];
 
 export function isInMaintenance({ capabilities, consensus }: FabricConfig): boolean {
   return consensus.state === 'maintenance' && hasMaintenanceMode(capabilities.orderer);
+}
+
+/** All checks, with that of the signature; undefined if the envelope passes. */
+export function applyFilters(
+  config: FabricConfig,
+  envelope: Envelope,
+  options: FilterOptions,
+): SubmissionResult | undefined {
+  const headers = readHeaders(envelope.payload);
+  if (typeof headers === 'string') return { status: 400, info: headers };
+  const { creator } = headers;
+  if (creator === undefined) return { status: 400, info: malformedSignatureHeader };
+  return (
+    checkEnvelope(config, envelope, creator, options) ?? checkWriter(config, envelope, creator)
+  );
 }
 
 /** Checks size and expiration; undefined if the envelope passes. `creator`: msp.SerializedIdentity. */

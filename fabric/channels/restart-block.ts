@@ -17,6 +17,7 @@ import {
 import { clockAheadMsMax } from '../../ledger/types.ts';
 import { signRestartRequest } from '../../orderer/reconfiguration/amnesia-recovery.ts';
 import type { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
+import { notARestart } from '../../orderer/reconfiguration/restart-blocks.ts';
 import { cannotSign, withSignatures } from '../../orderer/signing/orderer-signer.ts';
 
 const nonceBytes = 24;
@@ -65,8 +66,7 @@ export async function signRestart(
     return signRestart(epochs, encodeBlock(created), counters, signs);
   }
   const block = proposed.length > 0 ? parseBlock(proposed) : earlier;
-  if (block === undefined)
-    return 'the block is not a restart of this chain under its current config';
+  if (block === undefined) return notARestart;
   // If orderers signed two restart blocks with one number, both could get a quorum, and the chain would fork.
   if (earlier !== undefined && !isSameRestart(earlier, block))
     return `this orderer has signed another restart block ${height}. If that one will never be used, stop the orderer and start it again`;

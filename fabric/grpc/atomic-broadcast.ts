@@ -1,7 +1,7 @@
 /** The service orderer.AtomicBroadcast, with what its calls share. */
 import type { Socket } from 'node:net';
 import { type PeerCertificate, TLSSocket } from 'node:tls';
-import { BlockFeeds } from './block-feeds.ts';
+import { BlockFeeds } from './block-feed.ts';
 import { BroadcastCall, type LimitRate } from './broadcast.ts';
 import { type DeliverDependencies, serveDeliver } from './deliver.ts';
 import type { Call, CallHandler } from './http2/call.ts';

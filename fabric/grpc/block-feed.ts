@@ -1,13 +1,13 @@
 /**
- * The blocks of one channel as encoded responses, for all its Deliver streams: most of them request
+ * The blocks of each channel as encoded responses, for all its Deliver streams: most of them request
  * the same newest blocks at the same time.
  */
-import type { LRUCache } from 'lru-cache';
+import { LRUCache } from 'lru-cache';
 import pLimit from 'p-limit';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { FieldReader, getBytes, messageField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import type { Channel } from '../channels/channel.ts';
+import { type Channel, isServed, type Registrar } from '../channels/channel.ts';
 import { readHeaders } from '../channels/envelope-headers.ts';
 import { encodeDeliverBlock } from './responses.ts';
 
@@ -53,7 +53,7 @@ function isConfigBlock(block: Uint8Array): boolean {
 }
 
 /** Of all feeds, by the ID of the feed and the number of the block. */
-export type ResponseCache = LRUCache<`${number}/${number}`, BlockResponse>;
+type ResponseCache = LRUCache<`${number}/${number}`, BlockResponse>;
 
 export class BlockFeed {
   readonly channel: Channel;
@@ -102,5 +102,54 @@ export class BlockFeed {
     for (const [index, response] of responses.entries())
       this.#cache.set(`${this.#id}/${from + index}`, response);
     return responses;
+  }
+}
+
+/** The feeds of all channels that are served, and the cache that they share. */
+export class BlockFeeds {
+  readonly #registrar: Registrar;
+  readonly #feeds = new Map<Channel, BlockFeed>();
+  readonly #unsubscribe: () => void;
+  readonly #cache: ResponseCache;
+  /** A name would not do as an ID: a channel that is joined again can have other blocks. */
+  #nextId = 0;
+
+  constructor(registrar: Registrar, cachedBytesMax: number) {
+    this.#registrar = registrar;
+    this.#cache = new LRUCache({
+      maxSize: cachedBytesMax,
+      sizeCalculation: ({ full }) => full.length,
+    });
+    this.#unsubscribe = registrar.onChange(() => this.#update());
+  }
+
+  /** Undefined if there is no such channel, or it is not served. */
+  find(name: string): BlockFeed | undefined {
+    const channel = this.#registrar.find(name);
+    if (channel === undefined || !isServed(channel)) return undefined;
+    let feed = this.#feeds.get(channel);
+    if (feed === undefined) {
+      feed = new BlockFeed(channel, this.#cache, this.#nextId++);
+      this.#feeds.set(channel, feed);
+    }
+    return feed;
+  }
+
+  /** Ends all streams with SERVICE_UNAVAILABLE. */
+  close(): void {
+    this.#unsubscribe();
+    for (const feed of this.#feeds.values()) feed.close();
+    this.#feeds.clear();
+  }
+
+  /** Streams check for themselves what has changed. */
+  #update(): void {
+    for (const [channel, feed] of this.#feeds) {
+      if (this.#registrar.find(channel.name) === channel) feed.wake();
+      else {
+        this.#feeds.delete(channel);
+        feed.close();
+      }
+    }
   }
 }

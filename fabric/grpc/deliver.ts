@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { accessPolicy, type FabricConfig } from '../../ledger/fabric/config.ts';
 import type { SignedData } from '../../ledger/fabric/msp/msp.ts';
-import { equalBytes, getUint } from '../../ledger/protobuf.ts';
+import { empty, equalBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { isLeaderless, isServed } from '../channels/channel.ts';
 import { expirationMs } from '../channels/envelope-filters.ts';
@@ -17,8 +17,7 @@ import {
   readHeaders,
 } from '../channels/envelope-headers.ts';
 import { readSeekInfo, resolveRange, type SeekInfo } from '../channels/seek-info.ts';
-import type { BlockFeed, BlockResponse } from './block-feed.ts';
-import type { BlockFeeds } from './block-feeds.ts';
+import type { BlockFeed, BlockFeeds, BlockResponse } from './block-feed.ts';
 import { DeliverCall, requestBytesMax } from './deliver-call.ts';
 import type { Call, CallHandler } from './http2/call.ts';
 import type { ServiceOptions } from './options.ts';
@@ -115,7 +114,7 @@ async function deliver(
   call: DeliverCall,
   feed: BlockFeed,
   { payload, signature }: Envelope,
-  { data, creator: identity = new Uint8Array(0) }: EnvelopeHeaders,
+  { data, creator: identity = empty }: EnvelopeHeaders,
 ): Promise<Status> {
   const { hasExpirationChecks, metrics, now } = dependencies;
   const { channel } = feed;
@@ -124,10 +123,11 @@ async function deliver(
   if (isUnavailable(feed, info)) return 503;
   const request = { data: payload, identity, signature };
   const checkReader = createReaderCheck(channel.config, request, hasExpirationChecks);
+  const refuse = (status: Status, why: string): Status =>
+    call.refuse(status, why, { channel: channel.name, ...signerDetails(identity) });
   const isDenied = (): boolean => {
     const why = checkReader(channel.config, now());
-    if (why !== undefined)
-      call.refuse(403, why, { channel: channel.name, ...signerDetails(identity) });
+    if (why !== undefined) refuse(403, why);
     return why !== undefined;
   };
   if (isDenied()) return 403;
@@ -140,9 +140,9 @@ async function deliver(
     if (deniedFrom === undefined) return 503;
     range = resolveRange(info, deniedFrom);
     // The status is all that a peer logs. Orderers that copy the chain ask with best effort.
-    if (range === 404 && info.start?.kind === 'specified' && !info.isBestEffort) {
-      const why = `the client asks for block ${info.start.number}, and the chain has ${deniedFrom} blocks. A peer that does so is ahead of a restored chain: see docs/backup.md`;
-      return call.refuse(404, why, { channel: channel.name, ...signerDetails(identity) });
+    if (range === 404 && typeof info.start === 'number' && !info.isBestEffort) {
+      const why = `the client asks for block ${info.start}, and the chain has ${deniedFrom} blocks. A peer that does so is ahead of a restored chain: see docs/backup.md`;
+      return refuse(404, why);
     }
   }
   if (typeof range === 'number') return range;

@@ -14,6 +14,7 @@ import {
 } from '../channels/channel.ts';
 import { submitConfigUpdate } from '../channels/config-update.ts';
 import {
+  applyFilters,
   checkEnvelope,
   checkWriter,
   identityExpired,
@@ -111,14 +112,11 @@ export function isFromWriter(
   if (envelope === undefined || envelope.signature.length === 0) return false;
   const headers = readHeaders(envelope.payload);
   if (typeof headers === 'string') return false;
-  const [channel, { creator }] = [registrar.find(headers.channel), headers];
-  if (channel === undefined || !isServed(channel) || creator === undefined) return false;
-  const { config } = channel;
-  const passes = (): boolean =>
-    checkEnvelope(config, envelope, creator, { nowMs: now(), hasExpirationChecks }) === undefined &&
-    checkWriter(config, envelope, creator) === undefined;
+  const channel = registrar.find(headers.channel);
+  if (channel === undefined || !isServed(channel)) return false;
+  const options = { nowMs: now(), hasExpirationChecks };
   // `submit` meets the same error, and reports it.
-  return attempt(passes) === true;
+  return attempt(() => applyFilters(channel.config, envelope, options) === undefined) === true;
 }
 
 function withSigner(result: SubmissionResult, { creator }: EnvelopeHeaders): BroadcastResult {
@@ -159,8 +157,8 @@ function submitToChannel(
   if (type === headerTypes.ordererTransaction)
     return badRequest('message is of type that is no longer supported');
   if (type !== headerTypes.configUpdate) return order(dependencies, channel, submission);
-  const { identity, crypto, hasExpirationChecks, log, now } = dependencies;
-  const filters = { crypto, hasExpirationChecks, log, nowMs: now() };
+  const { identity, hasExpirationChecks, log, now } = dependencies;
+  const filters = { hasExpirationChecks, log, nowMs: now() };
   void submitConfigUpdate(channel, submission.bytes, identity, filters)
     .catch((error) => reportError(dependencies, error))
     .then(submission.onResult);

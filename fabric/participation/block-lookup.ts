@@ -1,9 +1,9 @@
 /** Finds the blocks that `GET …/blocks/{id}` names. */
 
-import { getBytes, getRepeatedBytes, getUint } from '../../ledger/protobuf.ts';
+import { empty, getBytes, getRepeatedBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Channel } from '../channels/channel.ts';
-import { ApiError } from './api-error.ts';
+import { ApiError } from './answers.ts';
 
 type Blocks = Pick<Channel, 'height' | 'blocks'>;
 
@@ -35,7 +35,7 @@ export function lastConfigOf(block: Uint8Array): number {
     getBytes(block, proto.Block.metadata),
     proto.BlockMetadata.metadata,
   );
-  const value = getBytes(signatures ?? new Uint8Array(0), proto.Metadata.value);
+  const value = getBytes(signatures ?? empty, proto.Metadata.value);
   const message =
     value.length > 0
       ? getBytes(value, proto.OrdererBlockMetadata.lastConfig)

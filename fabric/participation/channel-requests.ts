@@ -4,7 +4,7 @@ import type { WarningJson } from '../../api/formats/json-types.ts';
 import { ParticipationError } from '../../api/port.ts';
 import { attempt, succeeds } from '../../base/attempt.ts';
 import { hashData, parseBlock } from '../../ledger/block.ts';
-import type { Crypto } from '../../ledger/crypto-interface.ts';
+import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
@@ -18,13 +18,12 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { type Channel, isRaft, type Registrar } from '../channels/channel.ts';
 import { readBody } from '../operations/request-body.ts';
-import { ApiError } from './api-error.ts';
+import { type Answer, ApiError, answerWith, type Methods } from './answers.ts';
 import { checkBlockId, findBlock } from './block-lookup.ts';
 import { readForm } from './multipart.ts';
 
 export type ParticipationContext = {
   readonly registrar: Registrar;
-  readonly crypto: Crypto;
   /** Submits an envelope of type CONFIG_UPDATE. Returns the reason if it is refused. */
   readonly updateConfig: (channel: Channel, envelope: Uint8Array) => Promise<string | undefined>;
   /** Those of the whole orderer, such as of certificates that expire. */
@@ -33,15 +32,7 @@ export type ParticipationContext = {
   readonly bodyBytesMax: number;
 };
 
-export type Answer = {
-  readonly status: number;
-  readonly headers?: Readonly<Record<string, string>>;
-  /** An encoded block, or a value to send as JSON. */
-  readonly body?: unknown;
-};
-
-const channelsPath = '/participation/v1/channels';
-const notStored = { 'Cache-Control': 'no-store' };
+const urlOf = (name: string): string => `/participation/v1/channels/${name}`;
 const followerText = 'channel is not ready, he is a follower';
 
 /** Fabric's texts for errors of the registrar. Others have a text of their own. */
@@ -51,22 +42,27 @@ const texts: Readonly<Partial<Record<ParticipationError['kind'], string>>> = {
   'pending-removal': 'channel pending removal',
 };
 
-export function listChannels({ registrar }: ParticipationContext): Answer {
-  const channels = registrar.channels.map(({ name }) => ({ name, url: `${channelsPath}/${name}` }));
-  const body = { systemChannel: null, channels: channels.length === 0 ? null : channels };
-  return { status: 200, headers: notStored, body };
-}
+/** The list of all channels. */
+export const listMethods = (context: ParticipationContext): Methods => ({
+  GET() {
+    const channels = context.registrar.channels.map(({ name }) => ({ name, url: urlOf(name) }));
+    return answerWith({ systemChannel: null, channels: channels.length === 0 ? null : channels });
+  },
+  POST: (request) => joinChannel(context, request),
+  PUT: (request) => updateChannel(context, request),
+});
 
-export function describeChannel(context: ParticipationContext, name: string): Answer {
-  return { status: 200, headers: notStored, body: channelInfo(findChannel(context, name)) };
-}
+export const channelMethods = (context: ParticipationContext, name: string): Methods => ({
+  GET: () => answerWith(channelInfo(findChannel(context, name))),
+  DELETE: () => removeChannel(context, name),
+});
 
-export async function joinChannel(
+async function joinChannel(
   context: ParticipationContext,
   request: IncomingMessage,
 ): Promise<Answer> {
   const block = await readUpload(request, 'config-block', context.bodyBytesMax);
-  checkJoinBlock(context.crypto, block);
+  checkJoinBlock(block);
   try {
     return created(await context.registrar.join(block));
   } catch (error) {
@@ -74,7 +70,7 @@ export async function joinChannel(
   }
 }
 
-export async function updateChannel(
+async function updateChannel(
   context: ParticipationContext,
   request: IncomingMessage,
 ): Promise<Answer> {
@@ -89,7 +85,7 @@ export async function updateChannel(
   return created(channel);
 }
 
-export async function removeChannel(context: ParticipationContext, name: string): Promise<Answer> {
+async function removeChannel(context: ParticipationContext, name: string): Promise<Answer> {
   checkName(name);
   try {
     await context.registrar.remove(name);
@@ -111,7 +107,7 @@ export async function fetchBlock(
   const isServed =
     channel.relation === 'consenter' || (channel.consenters.isEvicted && !isRaft(channel));
   if (!isServed) throw new ApiError(404, followerText);
-  return { status: 200, headers: notStored, body: await findBlock(channel, id) };
+  return answerWith(await findBlock(channel, id));
 }
 
 export function findChannel({ registrar }: ParticipationContext, name: string): Channel {
@@ -127,11 +123,11 @@ function checkName(name: string): void {
 }
 
 function channelInfo({ name, relation, status, height }: Channel) {
-  return { name, url: `${channelsPath}/${name}`, consensusRelation: relation, status, height };
+  return { name, url: urlOf(name), consensusRelation: relation, status, height };
 }
 
 function created(channel: Channel): Answer {
-  const headers = { Location: `${channelsPath}/${channel.name}` };
+  const headers = { Location: urlOf(channel.name) };
   return { status: 201, headers, body: channelInfo(channel) };
 }
 
@@ -168,7 +164,7 @@ function toApiError(
  * Throws an ApiError with Fabric's text unless this orderer can join a channel with the block.
  * Signatures are not verified: the administrator chooses the block to trust.
  */
-function checkJoinBlock(crypto: Crypto, bytes: Uint8Array): void {
+function checkJoinBlock(bytes: Uint8Array): void {
   const { dataHash, envelopes, metadata } = rejectAs(
     'cannot unmarshal file part config-block into a block',
     () => {

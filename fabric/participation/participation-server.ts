@@ -12,16 +12,12 @@ import {
   sendText,
 } from '../../orderer/host/operations/management-server.ts';
 import { notFoundText } from '../operations/routes.ts';
-import { ApiError } from './api-error.ts';
+import { type Answer, ApiError, type Methods } from './answers.ts';
 import {
-  type Answer,
-  describeChannel,
+  channelMethods,
   fetchBlock,
-  joinChannel,
-  listChannels,
+  listMethods,
   type ParticipationContext,
-  removeChannel,
-  updateChannel,
 } from './channel-requests.ts';
 import { restartMethods } from './restart-requests.ts';
 import { type ScrubContext, scrubMethods } from './scrub-requests.ts';
@@ -32,14 +28,13 @@ export type ParticipationOptions = ParticipationContext &
     readonly names: readonly string[];
     /** False: every request is refused. */
     readonly enabled: boolean;
-    readonly scrub?: ScrubContext;
+    readonly scrub: ScrubContext;
   };
 
-type Methods = Readonly<Record<string, (request: IncomingMessage) => Answer | Promise<Answer>>>;
-
 const basePattern = /^\/participation\/v1(\/|$)/;
-const channelsPattern = /^\/participation\/v1\/channels(?:\/([^/]+)(?:\/blocks\/([^/]+))?)?$/;
-const restartPattern = /^\/participation\/v1\/channels\/([^/]+)\/restart(\/blocks|\/steps)?$/;
+/** The name of a channel, and what follows it: `/blocks/<id>`, `/scrub`, or `/restart` with its part. */
+const channelsPattern =
+  /^\/participation\/v1\/channels(?:\/([^/]+)(\/blocks\/([^/]+)|\/scrub|\/restart(\/blocks|\/steps)?)?)?$/;
 
 /** The caller calls `listen`. */
 export function createParticipationServer(options: ParticipationOptions): Server {
@@ -50,8 +45,7 @@ export function createParticipationServer(options: ParticipationOptions): Server
       if (browsers.check(request) !== undefined)
         throw new ApiError(403, 'web pages of other sites may not use this API');
       if (!options.enabled) throw new ApiError(503, 'channel participation API is disabled');
-      const methods =
-        (options.scrub && scrubMethods(options.scrub, path)) ?? findMethods(options, path);
+      const methods = findMethods(options, path);
       if (methods === undefined) sendText(response, 404, notFoundText);
       else sendAnswer(response, await serve(methods, request));
     } catch (error) {
@@ -63,28 +57,20 @@ export function createParticipationServer(options: ParticipationOptions): Server
 }
 
 /** The methods of the resource at `path`; undefined if there is none. */
-function findMethods(context: ParticipationContext, path: string): Methods | undefined {
+function findMethods(context: ParticipationOptions, path: string): Methods | undefined {
   if (/^\/participation\/v1\/?$/.test(path)) {
     const headers = { Location: '/participation/v1/channels' };
     return { GET: () => ({ status: 302, headers }) };
   }
-  const [, restarted, part] = restartPattern.exec(path) ?? [];
-  if (restarted !== undefined) return restartMethods(context, decodeText(restarted), part);
-  const match = channelsPattern.exec(path);
-  if (match === null) return undefined;
-  const [name, block] = match.slice(1).map((text) => text && decodeText(text));
-  if (name === undefined) {
-    return {
-      GET: () => listChannels(context),
-      POST: (request) => joinChannel(context, request),
-      PUT: (request) => updateChannel(context, request),
-    };
-  }
-  if (block !== undefined) return { GET: () => fetchBlock(context, name, block) };
-  return {
-    GET: () => describeChannel(context, name),
-    DELETE: () => removeChannel(context, name),
-  };
+  const [isMatch, encoded, rest, block, restartPart] = channelsPattern.exec(path) ?? [];
+  if (encoded === undefined) return isMatch === undefined ? undefined : listMethods(context);
+  const name = decodeText(encoded);
+  if (block !== undefined) return { GET: () => fetchBlock(context, name, decodeText(block)) };
+  if (rest === '/scrub') return scrubMethods(context.scrub, encoded);
+  if (rest !== undefined) return restartMethods(context, name, restartPart);
+  return encoded === '_scrub'
+    ? scrubMethods(context.scrub, undefined)
+    : channelMethods(context, name);
 }
 
 async function serve(methods: Methods, request: IncomingMessage): Promise<Answer> {

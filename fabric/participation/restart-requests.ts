@@ -15,18 +15,12 @@
  *
  * and `…/restart/steps`, which answers a POST with the file `step` as `/v1/restart/steps` does.
  */
-import type { IncomingMessage } from 'node:http';
 import { type CounterEntry, parseCounters } from '../../ledger/counters.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import { reportMax } from '../../orderer/restart/steps.ts';
 import type { RestartSteps } from '../channels/restart-steps.ts';
-import { ApiError } from './api-error.ts';
-import {
-  type Answer,
-  findChannel,
-  type ParticipationContext,
-  readUpload,
-} from './channel-requests.ts';
+import { type Answer, ApiError, answerWith, type Methods, queryOf } from './answers.ts';
+import { findChannel, type ParticipationContext, readUpload } from './channel-requests.ts';
 
 /** Fabric's limit for a message, and so for a block, with room for the form around it. */
 const uploadBytesMax = 101 << 20;
@@ -36,16 +30,14 @@ const uploading = new WeakSet<ParticipationContext>();
 
 type Step = (steps: RestartSteps) => Promise<object | string>;
 
-const queryOf = ({ url = '' }: IncomingMessage) => new URLSearchParams(url.split('?')[1]);
-
 function readBlocks(list: Uint8Array): Uint8Array[] {
   const blocks = splitList(list, blocksMax);
   if (blocks !== undefined) return blocks;
   throw new ApiError(400, `the file is not a list of at most ${blocksMax} blocks`);
 }
 
-function readCounters(request: IncomingMessage): CounterEntry[] | undefined {
-  const text = queryOf(request).get('counters');
+function readCounters(query: URLSearchParams): CounterEntry[] | undefined {
+  const text = query.get('counters');
   if (text === null) return undefined;
   const counters = parseCounters(text.split(','));
   if (counters !== undefined) return counters;
@@ -57,60 +49,60 @@ export function restartMethods(
   context: ParticipationContext,
   name: string,
   part: string | undefined,
-) {
+): Methods {
   const take = async (step: Step): Promise<Answer> => {
     const channel = findChannel(context, name);
     const run = async () => step(channel.calls);
     const result = await run().catch(({ message }: Error) => message);
     if (typeof result === 'string') throw new ApiError(409, result);
     const isState = part === undefined && !(result instanceof Uint8Array);
-    const body = isState
-      ? { ...result, checks: channel.health.checks, warnings: context.readWarnings() }
-      : result;
-    return { status: 200, headers: { 'Cache-Control': 'no-store' }, body };
+    if (!isState) return answerWith(result);
+    return answerWith({
+      ...result,
+      checks: channel.health.checks,
+      warnings: context.readWarnings(),
+    });
   };
-  const takeUpload = async (
-    request: IncomingMessage,
-    file: string,
-    toStep: (bytes: Uint8Array) => Step,
-  ): Promise<Answer> => {
-    findChannel(context, name);
-    if (uploading.has(context)) throw new ApiError(409, 'another restart request is under way');
-    uploading.add(context);
-    try {
-      return await take(toStep(await readUpload(request, file, uploadBytesMax)));
-    } finally {
-      uploading.delete(context);
-    }
-  };
+  /** `toStep` reads the file with this name in the request's form. */
+  const takeUpload =
+    (file: string, toStep: (bytes: Uint8Array, query: URLSearchParams) => Step): Methods[string] =>
+    async (request) => {
+      findChannel(context, name);
+      if (uploading.has(context)) throw new ApiError(409, 'another restart request is under way');
+      uploading.add(context);
+      try {
+        return await take(
+          toStep(await readUpload(request, file, uploadBytesMax), queryOf(request)),
+        );
+      } finally {
+        uploading.delete(context);
+      }
+    };
   if (part === '/steps') {
     const toStep =
       (bytes: Uint8Array): Step =>
       async (steps) =>
         (await steps.takeOperatorStep(bytes)) ?? 'the file is not a step of a restart';
-    return { POST: (request: IncomingMessage) => takeUpload(request, 'step', toStep) };
+    return { POST: takeUpload('step', toStep) };
   }
   if (part === '/blocks') {
     return {
       GET: () => take((steps) => steps.reportVotedBlocks()),
-      POST: (request: IncomingMessage) =>
-        takeUpload(request, 'blocks', (list) => {
-          const [blocks, signs] = [readBlocks(list), queryOf(request).get('sign') === 'true'];
-          return (steps) => steps.checkVotedBlocks(blocks, signs);
-        }),
+      POST: takeUpload('blocks', (list, query) => {
+        const [blocks, signs] = [readBlocks(list), query.get('sign') === 'true'];
+        return (steps) => steps.checkVotedBlocks(blocks, signs);
+      }),
     };
   }
   return {
     GET: () => take((steps) => steps.restartState()),
-    POST: (request: IncomingMessage) =>
-      takeUpload(request, 'block', (block) => {
-        const [counters, signs] = [readCounters(request), queryOf(request).get('sign') !== 'false'];
-        return (steps) => steps.signRestart(block, counters, signs);
-      }),
-    PUT: (request: IncomingMessage) =>
-      takeUpload(request, 'blocks', (list) => {
-        const blocks = readBlocks(list);
-        return (steps) => steps.appendBlocks(blocks);
-      }),
+    POST: takeUpload('block', (block, query) => {
+      const [counters, signs] = [readCounters(query), query.get('sign') !== 'false'];
+      return (steps) => steps.signRestart(block, counters, signs);
+    }),
+    PUT: takeUpload('blocks', (list) => {
+      const blocks = readBlocks(list);
+      return (steps) => steps.appendBlocks(blocks);
+    }),
   };
 }

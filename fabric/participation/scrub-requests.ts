@@ -4,11 +4,9 @@
  *     POST _scrub                  checks keys and settings, and lists the channels. No channel can have this name
  *     POST <name>/scrub?step=<n>   takes one step of the check of a channel, as `/v1/scrub` of the REST interface does
  */
-import type { IncomingMessage } from 'node:http';
 import { describeFailures, type Port } from '../../api/port.ts';
 import type { Damage } from '../../ledger/store-interface.ts';
-import { ApiError } from './api-error.ts';
-import type { Answer } from './channel-requests.ts';
+import { ApiError, answerWith, type Methods, queryOf } from './answers.ts';
 
 type OwnFiles = Readonly<Record<'damage' | 'repaired', readonly Damage[]>>;
 
@@ -19,26 +17,19 @@ export type ScrubContext = {
   checkOwnFiles(): Promise<OwnFiles>;
 };
 
-const pattern = /^\/participation\/v1\/channels\/(?:_scrub|([^/]+)\/scrub)$/;
-
-/** Undefined if the path names none of these resources. */
-export function scrubMethods(context: ScrubContext, path: string) {
-  const [isMatch, name] = pattern.exec(path) ?? [];
-  if (isMatch === undefined) return undefined;
-  return {
-    async POST(request: IncomingMessage): Promise<Answer> {
-      const body = await (name === undefined ? begin(context) : takeStep(context, name, request));
-      return { status: 200, headers: { 'Cache-Control': 'no-store' }, body };
-    },
-  };
-}
+/** `name`: undefined for `_scrub`. */
+export const scrubMethods = (context: ScrubContext, name: string | undefined): Methods => ({
+  async POST(request) {
+    if (name === undefined) return answerWith(await begin(context));
+    return answerWith(await takeStep(context, name, queryOf(request).get('step') ?? '0'));
+  },
+});
 
 async function begin({ port, checkOwnFiles }: ScrubContext): Promise<ScrubStart> {
   return { ...(await checkOwnFiles()), channels: port.channels().map(({ name }) => name) };
 }
 
-async function takeStep({ port }: ScrubContext, name: string, { url = '' }: IncomingMessage) {
-  const step = new URLSearchParams(url.split('?')[1]).get('step') ?? '0';
+async function takeStep({ port }: ScrubContext, name: string, step: string) {
   if (!/^\d{1,15}$/.test(step)) throw new ApiError(400, 'step must be a whole number');
   const summary = port.channels().find((channel) => channel.name === name);
   if (summary === undefined) throw new ApiError(404, 'channel does not exist');

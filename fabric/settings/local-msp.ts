@@ -1,5 +1,5 @@
 /** Loads an identity from its MSP folder: the certificate in `signcerts`, and the key that belongs to it. */
-import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { identitySignerFromKey, nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -43,7 +43,7 @@ export function loadLocalMsp({
   keystore = join(folder, 'keystore'),
 }: LocalMspSettings): { readonly identity: LocalIdentity; readonly warnings: readonly string[] } {
   const { certificate, warnings } = readOwnCertificate(id, folder);
-  const privateKey = createPrivateKey(findPrivateKey(keystore, certificate));
+  const privateKey = findPrivateKey(keystore, certificate);
   const signer = inSetting(`the key in ${keystore} cannot sign`, () =>
     identitySignerFromKey(privateKey),
   );
@@ -84,16 +84,13 @@ function readOwnCertificate(id: string, folder: string) {
 }
 
 /** The key may have any file name. PKCS #8 and SEC 1 are accepted. */
-function findPrivateKey(keystore: string, certificate: X509Certificate): string {
-  const publicKey = certificate.publicKey.export({ type: 'spki', format: 'der' });
-  const found = readPemFiles(keystore).find((pem) => {
+function findPrivateKey(keystore: string, certificate: X509Certificate): KeyObject {
+  const found = readPemFiles(keystore)
     // A file may hold no key, or an encrypted one.
-    const key = attempt(() => createPublicKey(createPrivateKey(pem)));
-    return key?.export({ type: 'spki', format: 'der' }).equals(publicKey);
-  });
-  if (found === undefined)
-    throw new SettingsError(
-      `no private key in ${keystore} belongs to the certificate in signcerts, or this user may not read it`,
-    );
-  return found.toString('utf8');
+    .map((pem) => attempt(() => createPrivateKey(pem)))
+    .find((key) => key !== undefined && certificate.checkPrivateKey(key));
+  if (found !== undefined) return found;
+  throw new SettingsError(
+    `no private key in ${keystore} belongs to the certificate in signcerts, or this user may not read it`,
+  );
 }

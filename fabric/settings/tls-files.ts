@@ -51,7 +51,7 @@ export function readClientTls({ general, cluster }: OrdererSettings): ClientTls 
  */
 export function readTlsFiles(section: string, settings: TlsSettings): TlsFiles | undefined {
   if (!settings.enabled) return undefined;
-  const { clientAuthRequired, clientRootCas, handshakeTimeShiftMs = 0 } = settings;
+  const { clientAuthRequired, clientRootCas, handshakeTimeShiftMs } = settings;
   const clientRoots = readRoots(`${section}.ClientRootCAs`, clientRootCas);
   const { certificate, key: privateKey } = inSetting(section, () =>
     readKeyPair(settings.certificate, settings.privateKey),

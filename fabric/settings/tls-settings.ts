@@ -1,24 +1,17 @@
 /** The settings of TLS, and of the connections between orderers. */
 import type { SettingsFile } from './settings-file.ts';
 
-/** TLS of one server. The texts are paths. */
-export type TlsSettings = {
-  readonly enabled: boolean;
-  readonly certificate: string;
-  readonly privateKey: string;
-  readonly clientAuthRequired: boolean;
-  readonly clientRootCas: readonly string[];
-  /** Certificates of clients may have expired this long ago. */
-  readonly handshakeTimeShiftMs?: number;
-};
+export type TlsSettings = Readonly<ReturnType<typeof readTls>>;
 
-export function readTls(file: SettingsFile, section: string): TlsSettings {
+/** TLS of one server. The texts are paths. */
+export function readTls(file: SettingsFile, section: string) {
   const tls = {
     enabled: file.flag(`${section}.Enabled`),
     certificate: file.path(`${section}.Certificate`),
     privateKey: file.path(`${section}.PrivateKey`),
     clientAuthRequired: file.flag(`${section}.ClientAuthRequired`),
     clientRootCas: file.paths(`${section}.ClientRootCAs`),
+    /** Certificates of clients may have expired this long ago. */
     handshakeTimeShiftMs: file.milliseconds(`${section}.TLSHandshakeTimeShift`, 0),
   };
   for (const [key, value] of [
@@ -46,7 +39,7 @@ export function readCluster(file: SettingsFile, general: TlsSettings) {
       'General.Cluster.ListenPort, ListenAddress, ServerCertificate and ServerPrivateKey must be set together, or not at all',
     );
   }
-  const generalShiftMs = general.handshakeTimeShiftMs ?? 0;
+  const generalShiftMs = general.handshakeTimeShiftMs;
   const ownShiftMs = file.milliseconds('General.Cluster.TLSHandshakeTimeShift', 0);
   const serverTls: TlsSettings = {
     ...general,

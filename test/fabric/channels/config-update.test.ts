@@ -29,7 +29,7 @@ const { client } = org1;
 const orderer = consenters[0]!.identity;
 const channelGroup = testChannelGroup();
 
-const options = { crypto: nodeCrypto, nowMs: Date.now(), hasExpirationChecks: true };
+const options = { nowMs: Date.now(), hasExpirationChecks: true };
 
 const createChannel = () => new MemoryChannel({ config: read(channelGroup) });
 

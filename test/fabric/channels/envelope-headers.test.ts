@@ -105,8 +105,8 @@ t.test('seek info: equals what Fabric encodes', async (t) => {
   info.setErrorResponse(orderer.SeekInfo.SeekErrorResponse.BEST_EFFORT);
   info.setContentType(orderer.SeekInfo.SeekContentType.HEADER_WITH_SIG);
   t.same(readSeekInfo(info.serializeBinary()), {
-    start: { kind: 'specified', number: 77 },
-    stop: { kind: 'newest' },
+    start: 77,
+    stop: 'newest',
     failsIfNotReady: true,
     isBestEffort: true,
     wantsHeaders: true,

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { BlockFeeds } from '../../../fabric/grpc/block-feeds.ts';
+import { BlockFeeds } from '../../../fabric/grpc/block-feed.ts';
 import { memoryConfig, TestOrganisation } from '../../support/fabric/organisation.ts';
 import { MemoryChannel, MemoryRegistrar } from '../support/memory-channels.ts';
 

@@ -29,7 +29,10 @@ async function start(t: Test, changes: Partial<ParticipationOptions> = {}) {
   const registrar = new MemoryRegistrar([], (block) => fabricConfigOfBlock(nodeCrypto, block));
   const options: ParticipationOptions = {
     registrar,
-    crypto: nodeCrypto,
+    scrub: {
+      port: { channel: () => undefined, channels: () => [] },
+      checkOwnFiles: async () => ({ damage: [], repaired: [] }),
+    },
     updateConfig: async () => undefined,
     readWarnings: () => [],
     bodyBytesMax: 1_048_576,

@@ -22,6 +22,7 @@ t.test('TLS files: wrong files are errors that name the key and the file', async
     certificate: write('server.crt', server.certificate),
     privateKey: write('server.key', server.privateKeyPem),
     clientAuthRequired: true,
+    handshakeTimeShiftMs: 0,
     clientRootCas: [write('ca.crt', `${root.certificate}\n${intermediate.certificate}`)],
   };
   const read = (changes: Partial<TlsSettings>) =>

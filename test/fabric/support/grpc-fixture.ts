@@ -7,7 +7,6 @@ import type { Test } from 'tap';
 import type { GrpcServerOptions, GrpcSettings } from '../../../fabric/grpc/options.ts';
 import { GrpcServer } from '../../../fabric/grpc/server.ts';
 import type { TlsFiles } from '../../../fabric/settings/tls-files.ts';
-import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodePayload, type Headers, headerTypes } from '../../../ledger/envelope.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { listen } from '../../../orderer/host/listen.ts';
@@ -65,7 +64,6 @@ export async function startServer(t: Test, options: FixtureOptions = {}): Promis
   const server = new GrpcServer({
     registrar,
     identity,
-    crypto: nodeCrypto,
     getTls: options.getTls ?? (tls && (() => tls)),
     settings: { ...settings, ...options.settings },
     limits: options.limits ?? {},

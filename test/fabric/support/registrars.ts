@@ -113,7 +113,6 @@ export class FabricOrderers {
     const grpc = new GrpcServer({
       registrar,
       identity: this.identity(id),
-      crypto: nodeCrypto,
       getTls: () => files,
       settings,
       metrics: new MetricRegistry(),

@@ -151,7 +151,6 @@ export class FabricCluster {
     const isListening = async (address: { host: string; port: number }) =>
       runs(address) !== undefined;
     const options = {
-      crypto: nodeCrypto,
       nowMs: Date.now(),
       hasExpirationChecks: true,
       isListening,
