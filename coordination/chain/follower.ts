@@ -34,7 +34,7 @@ export type FollowerOptions = SnapshotOptions &
     readonly credentials: Credentials;
     readonly orderers: readonly OrdererConnection[];
     readonly log: Log;
-    /** Called for each restart on which the tree rests. By default, the restart is logged. */
+    /** Called for each chain restart on which the tree rests. By default, the restart is logged. */
     readonly onRestart?: ((restart: OperatorRestart) => void) | undefined;
   };
 
@@ -83,7 +83,7 @@ export class Follower {
       ((restart) =>
         this.#log({
           level: 'warn',
-          message: 'tree rests on a restart',
+          message: 'tree rests on a chain restart',
           why: describeRestart(restart),
         }));
     this.#credentials = options.credentials;

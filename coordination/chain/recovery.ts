@@ -155,7 +155,7 @@ export class Recovery {
       return undefined;
     return {
       kind: 'unconfirmed',
-      why: `too few orderers have confirmed the restart in block ${head.config.block}`,
+      why: `too few orderers have confirmed the chain restart in block ${head.config.block}`,
     };
   }
 

@@ -216,6 +216,6 @@ export const treeReads: readonly (readonly [opcode: number, read: Read])[] = [
   [opcodes.multiRead, multiRead],
   [opcodes.getSessions, getSessions],
   [opcodes.getRequestLimit, getRequestLimit],
-  // The members of the service are orderers, which change by `verbatim network`.
+  // The servers of the service are orderers, which change by `verbatim network`.
   [opcodes.reconfig, () => codes.reconfigDisabled],
 ];

@@ -68,7 +68,8 @@ export function restartMethods(
     (file: string, toStep: (bytes: Uint8Array, query: URLSearchParams) => Step): Methods[string] =>
     async (request) => {
       findChannel(context, name);
-      if (uploading.has(context)) throw new ApiError(409, 'another restart request is under way');
+      if (uploading.has(context))
+        throw new ApiError(409, 'another request of a chain restart is under way');
       uploading.add(context);
       try {
         return await take(
@@ -82,7 +83,7 @@ export function restartMethods(
     const toStep =
       (bytes: Uint8Array): Step =>
       async (steps) =>
-        (await steps.takeOperatorStep(bytes)) ?? 'the file is not a step of a restart';
+        (await steps.takeOperatorStep(bytes)) ?? 'the file is not a step of a chain restart';
     return { POST: takeUpload('step', toStep) };
   }
   if (part === '/blocks') {
