@@ -148,7 +148,7 @@ t.test('tests: every test file has a test, and none is skipped', async (t) => {
   // Exception: tests that need root, a device or another program. `skipReason` tells if they can run.
   t.strictSame(
     tests.flatMap((source) =>
-      matchingLines(source, [/\b(skip|todo|only)\b\s*[:(](?! skipReason\()/]),
+      matchingLines(source, [/\b(skip|todo|only)\b\s*[:(](?! (skip|sshSkip)Reason\()/]),
     ),
     [],
   );
