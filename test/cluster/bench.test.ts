@@ -36,7 +36,7 @@ t.test('bench: measures a temporary network and removes it', async (t) => {
     '--warmup',
     '0.1',
     '--duration',
-    '1.5',
+    '5', // the kernel counts a thread's time in steps of 10 ms, and those of the pool work little
     '--profile',
   );
   const numbers = [
