@@ -2,6 +2,7 @@
  * Finds the client of a request, and applies its rate limit. The policy may change at any time, and
  * applies from the next request on, also on open connections. `docs/access.md` gives the rules.
  */
+
 import type { IncomingHttpHeaders } from 'node:http';
 import type { BlockList, Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -11,8 +12,7 @@ import { type ProvedKey, provedKeyOf } from '../http/key-handshakes.ts';
 import type { ChannelPort } from '../port.ts';
 import type { ClientList } from './client-list.ts';
 import { findOrdererClient } from './orderer-clients.ts';
-import { findClientAddress, rateLimitHeaders } from './rate-limits.ts';
-import { RequestCounter } from './request-counter.ts';
+import { findClientAddress, RequestCounter, rateLimitHeaders } from './rate-limits.ts';
 import { type Client, unrestrictedClient } from './roles.ts';
 
 /** The setting `api.access`. */

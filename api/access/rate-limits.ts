@@ -1,9 +1,29 @@
-/** The headers of a rate limit, and the address of the client to which it applies. */
+/** Rate limits: counts the requests of each client, finds its address, and makes the headers of the limit. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { BlockList, isIP } from 'node:net';
 import { familyOf } from '../../base/address-guard.ts';
 import { networkOf, withoutMapping } from '../../base/limits/network-of.ts';
-import { windowMs } from './request-counter.ts';
+
+const windowMs = 1_000;
+
+/** Counts the requests of each client in windows of a second. It remembers only the clients of the last two seconds. */
+export class RequestCounter {
+  readonly #windows = new Map<string, { readonly endMs: number; count: number }>();
+  #nextCleaningMs = 0;
+
+  /** Returns the number of requests of this client in its window, including this one. */
+  add(key: string, nowMs = 1000 * process.uptime()): number {
+    if (nowMs >= this.#nextCleaningMs) {
+      this.#nextCleaningMs = nowMs + windowMs;
+      for (const [other, { endMs }] of this.#windows)
+        if (endMs <= nowMs) this.#windows.delete(other);
+    }
+    const window = this.#windows.get(key);
+    if (window !== undefined && nowMs < window.endMs) return ++window.count;
+    this.#windows.set(key, { endMs: nowMs + windowMs, count: 1 });
+    return 1;
+  }
+}
 
 export function rateLimitHeaders(limit: number, count: number): Record<string, string> {
   return {

@@ -1,4 +1,5 @@
 /** Tests the roles of clients, their rate limits, and the file that lists them. */
+
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -10,8 +11,11 @@ import {
   hashToken,
   parseClients,
 } from '../../api/access/client-list.ts';
-import { createAddressList, findClientAddress } from '../../api/access/rate-limits.ts';
-import { RequestCounter } from '../../api/access/request-counter.ts';
+import {
+  createAddressList,
+  findClientAddress,
+  RequestCounter,
+} from '../../api/access/rate-limits.ts';
 import { type Role, roles } from '../../api/access/roles.ts';
 import type { OpenApiDocument } from '../../api/pages/reference/document.ts';
 import { Client } from '../../client/client.ts';
