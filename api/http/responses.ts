@@ -1,9 +1,11 @@
 /** What a handler returns: a response, a long response in parts, a stream, or a problem. */
+
+import { createHash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { parsePosition } from '../formats/positions.ts';
 import { type Problem, problems } from './errors.ts';
 import { eventStreamHeaders, formatEvent, retryText } from './event-stream.ts';
-import { eventsType, jsonType, problemType } from './media-types.ts';
+import { eventsType, jsonType, problemType, textType } from './media-types.ts';
 
 export type ResponseHeaders = Readonly<Record<string, string>>;
 
@@ -56,6 +58,13 @@ export function httpResponse(
 
 export const jsonResponse = (value: object, headers: ResponseHeaders, status = 200): HttpResponse =>
   httpResponse(jsonType, JSON.stringify(value), headers, status);
+
+export const textResponse = (text: string, headers = noStore): HttpResponse =>
+  httpResponse(`${textType}; charset=utf-8`, text, headers);
+
+/** A name for this content, from which an ETag is made. */
+export const tagOf = (content: string | Uint8Array): string =>
+  createHash('sha256').update(content).digest('hex').slice(0, 32);
 
 export const noContent = httpResponse('', '', noStore, 204);
 

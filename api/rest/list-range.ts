@@ -15,13 +15,17 @@ export const listParameters = {
   until: parameter(
     'Last block, by number or time. The list has no block beyond that time. Default: the end of the chain',
     blockEnd,
-    undefined,
   ),
   order: enumParameter('From the oldest to the newest, or the reverse', ['asc', 'desc'], 'asc'),
 };
 
-export const beginsWithNewest = ({ from, order }: Readonly<Record<string, unknown>>): boolean =>
-  from === 'latest' || (from === undefined && order === 'desc');
+/** True if the parameters of a read name the newest block, or a list that begins with it. */
+export const beginsWithNewest = ({
+  block,
+  from,
+  order,
+}: Readonly<Record<string, unknown>>): boolean =>
+  (block ?? from) === 'latest' || (from === undefined && order === 'desc');
 
 /**
  * The last block of a list. In ascending order, it may be one that does not exist yet, and is Infinity if

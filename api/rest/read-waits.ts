@@ -13,11 +13,7 @@ import { parameter, query, timeoutParameter, uint64Text } from './schemas/parame
 import { formatNumber } from './text.ts';
 
 const waitParameters = query({
-  minHeight: parameter(
-    'Wait until this orderer has at least this number of blocks',
-    uint64Text,
-    undefined,
-  ),
+  minHeight: parameter('Wait until this orderer has at least this number of blocks', uint64Text),
   timeout: timeoutParameter,
 });
 type Waits = ValueOf<typeof waitParameters>;

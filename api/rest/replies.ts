@@ -2,6 +2,7 @@
  * Turns the results of handlers, and all errors, into replies. fastify sends them, except for streams
  * and responses in parts, which are written at the speed of their clients.
  */
+
 import type { OutgoingHttpHeaders } from 'node:http';
 import type { ErrorObject } from 'ajv';
 import type { FastifyError, FastifyReply, FastifyRequest } from 'fastify';
@@ -16,29 +17,27 @@ import {
   problemResponse,
   type ResponseHeaders,
   type StreamResponse,
+  tagOf,
 } from '../http/responses.ts';
 import { writeStream } from '../http/stream-writer.ts';
 import { ChannelStoppedError } from '../port.ts';
 import type { Api } from './context.ts';
 import { addCurrentHeaders } from './hooks.ts';
-import { hex } from './text.ts';
 import { validationProblem } from './validation.ts';
 
 /** Without a result, the client has disconnected. */
 export function sendResult(reply: FastifyReply, result: HandlerResult | undefined): void {
-  if (result?.kind === 'response') sendResponse(reply, withEtag(reply.server.api, result));
+  if (result?.kind === 'response') sendResponse(reply, withEtag(result));
   else if (result?.kind === 'problem') sendProblem(reply, result);
   else if (result?.kind === 'parts') sendParts(reply, result);
   else if (result?.kind === 'stream') sendStream(reply, result);
 }
 
 /** Adds an ETag to responses that may change, so that an unchanged one need not be sent again. */
-function withEtag({ crypto }: Api, response: HttpResponse): HttpResponse {
+function withEtag(response: HttpResponse): HttpResponse {
   const { headers, body } = response;
   if (headers['cache-control'] !== noCache['cache-control'] || headers['etag']) return response;
-  const bytes = typeof body === 'string' ? Buffer.from(body) : body;
-  const etag = `"${hex(crypto.sha256(bytes)).slice(0, 32)}"`;
-  return { ...response, headers: { ...headers, etag } };
+  return { ...response, headers: { ...headers, etag: `"${tagOf(body)}"` } };
 }
 
 /** Replies with 304 if the client already has this representation (RFC 9110 §13.1.2). */

@@ -10,8 +10,6 @@ import { administrationRoutes } from './routes/administration.ts';
 import { blockRoutes } from './routes/blocks.ts';
 import { chainRoutes } from './routes/chain.ts';
 import { channelListRoutes } from './routes/channels.ts';
-import { evidenceRoutes } from './routes/evidence.ts';
-import { guideRoutes } from './routes/guide.ts';
 import { healthRoutes } from './routes/health.ts';
 import { pageRoutes } from './routes/pages.ts';
 import { proofRoutes } from './routes/proofs.ts';
@@ -53,7 +51,6 @@ async function channelRoutes(app: App): Promise<void> {
   app.register(storedBlockRoutes);
   app.register(streamRoutes);
   app.register(chainRoutes);
-  app.register(evidenceRoutes);
   app.register(administrationRoutes);
 }
 
@@ -61,7 +58,6 @@ async function ordererRoutes(app: App): Promise<void> {
   sendResults(app);
   app.register(channelListRoutes);
   app.register(healthRoutes);
-  app.register(guideRoutes);
   app.register(pageRoutes);
 }
 

@@ -16,7 +16,6 @@ export type Decoding = 'base64' | 'text' | 'json';
 export const decodeParameter = enumParameter(
   'Include the data of a transaction: as base64, as UTF-8 text, or as the JSON value that it is',
   ['base64', 'text', 'json'],
-  undefined,
 );
 
 export const contentAt = (

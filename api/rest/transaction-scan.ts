@@ -18,12 +18,11 @@ import { enumParameter, parameter } from './schemas/parameters.ts';
 import { contentAt, type Decoding, listedTransactionText } from './transaction-content.ts';
 
 export const filterParameters = {
-  creator: parameter<string, undefined>(
+  creator: parameter<string>(
     'Only transactions of this creator: its fingerprint in hex, or else its MSP id',
     { type: 'string', minLength: 1, maxLength: 256 },
-    undefined,
   ),
-  type: enumParameter('Only transactions of this type', headerTypeNames, undefined),
+  type: enumParameter('Only transactions of this type', headerTypeNames),
 };
 
 export type ScanOptions = {

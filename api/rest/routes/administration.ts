@@ -2,34 +2,33 @@
 
 import { toBase64 } from '../../../base/text.ts';
 import { splitList } from '../../../ledger/envelope.ts';
-import { binary, described, matching } from '../../formats/json-schema.ts';
+import { binary, described, digest, matching } from '../../formats/json-schema.ts';
 import type { InstallationJson } from '../../formats/json-types.ts';
 import { problem } from '../../http/errors.ts';
 import { octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noStore } from '../../http/responses.ts';
-import { ChannelStoppedError } from '../../port.ts';
+import { type Administration, ChannelStoppedError } from '../../port.ts';
+import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
-import { bodyOf, returnsJson } from '../schemas/operations.ts';
+import { binaryBody, bodyOf, returns } from '../schemas/operations.ts';
 import { integerParameter, parameter, query } from '../schemas/parameters.ts';
 import type { JsonOf } from '../schemas.ts';
 
-const notAdministered = problem(
-  'not-found',
-  '`verbatim network` does not administer this orderer.',
-);
-
-const notAStep = problem('config-invalid', 'The body is not a step of a restart.');
+/** Throws the problem for a channel of Fabric. */
+function administrationOf({ port }: ChannelContext): Administration {
+  if (port.administration !== undefined) return port.administration;
+  throw problem('not-found', '`verbatim network` does not administer this orderer.');
+}
 
 const challenge = parameter(
   '32 random bytes in hex, which the orderer signs with each of its keys',
-  matching('^[0-9a-f]{64}$'),
+  digest,
   '0'.repeat(64),
 );
 
 const approval = parameter(
   "An administrator's signature for this orderer, in hex. With it the block is announced, which must succeed at all orderers that are left. Without it the block is appended",
   matching('^([0-9a-f]{2}){1,256}$'),
-  undefined,
 );
 
 /** No orderer reports more voted blocks at once. */
@@ -38,7 +37,6 @@ const blocksMax = 1_000;
 const approvals = parameter(
   'Signatures of the administrators for this orderer, in hex, separated by commas. With them the blocks are signed, and the orderer votes no more in this epoch. Without them they are only checked',
   matching('^([0-9a-f]{2}){1,256}(,([0-9a-f]{2}){1,256}){0,31}$'),
-  undefined,
 );
 
 export async function administrationRoutes(app: App): Promise<void> {
@@ -48,12 +46,11 @@ export async function administrationRoutes(app: App): Promise<void> {
       summary:
         'For operators: the folder of this orderer, the addresses it knows, proofs of its keys',
       querystring: query({ challenge }),
-      response: returnsJson('Installation'),
+      response: returns('Installation'),
     },
     config: { role: 'operator' },
-    async handler({ channel: { port }, query }) {
-      if (port.administration === undefined) return notAdministered;
-      const { keys, ...rest } = await port.administration.installation(query.challenge);
+    async handler({ channel, query }) {
+      const { keys, ...rest } = await administrationOf(channel).installation(query.challenge);
       const body: InstallationJson = {
         ...rest,
         keys: keys.map(({ publicKey, proof }) => ({ publicKey, proof: toBase64(proof) })),
@@ -70,7 +67,7 @@ export async function administrationRoutes(app: App): Promise<void> {
         step: integerParameter('0, or `next` of the last answer', 0, 2 ** 52, 0),
       }),
       body: bodyOf({ [octetStreamType]: described(binary, 'Empty.') }),
-      response: returnsJson('ScrubStep'),
+      response: returns('ScrubStep'),
     },
     config: { role: 'operator' },
     async handler({ channel: { port }, query }) {
@@ -88,17 +85,19 @@ export async function administrationRoutes(app: App): Promise<void> {
       operationId: 'restartChannel',
       summary: 'For operators: continue with a restart block that the administrators have signed',
       querystring: query({ approval }),
-      body: bodyOf({ [octetStreamType]: binary }),
-      response: returnsJson('Restart'),
+      body: binaryBody,
+      response: returns('Restart'),
     },
     config: { role: 'operator' },
-    async handler({ channel: { port }, body, query }) {
-      if (port.administration === undefined) return notAdministered;
+    async handler({ channel, body, query }) {
       const signature =
         query.approval === undefined ? undefined : Buffer.from(query.approval, 'hex');
-      const why = await port.administration.restart(Uint8Array.from(body), signature);
+      const why = await administrationOf(channel).restart(Uint8Array.from(body), signature);
       if (why !== undefined) return problem('config-invalid', `Restart block rejected: ${why}.`);
-      return jsonResponse({ height: String(port.height) } satisfies JsonOf<'Restart'>, noStore);
+      return jsonResponse(
+        { height: String(channel.port.height) } satisfies JsonOf<'Restart'>,
+        noStore,
+      );
     },
   });
 
@@ -106,15 +105,11 @@ export async function administrationRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'takeRestartStep',
       summary: 'For operators: one step of `verbatim network restart`, with a signed answer',
-      body: bodyOf({ [octetStreamType]: binary }),
-      response: returnsJson('RestartAnswer'),
+      body: binaryBody,
+      response: returns('RestartAnswer'),
     },
     config: { role: 'operator' },
-    async handler({ channel: { port }, body }) {
-      if (port.administration === undefined) return notAdministered;
-      const answer = await port.administration.takeRestartStep(Uint8Array.from(body));
-      return answer ? jsonResponse(answer, noStore) : notAStep;
-    },
+    handler: ({ channel, body }) => takeStep(administrationOf(channel), body),
   });
 
   app.post('/restart/questions', {
@@ -122,16 +117,13 @@ export async function administrationRoutes(app: App): Promise<void> {
       operationId: 'askRestartQuestion',
       summary:
         'For the keys of other orderers: a step of `verbatim consortium restart` that changes nothing',
-      body: bodyOf({ [octetStreamType]: binary }),
-      response: returnsJson('RestartAnswer'),
+      body: binaryBody,
+      response: returns('RestartAnswer'),
     },
-    config: { role: 'reader' },
-    async handler({ channel: { port }, client, body }) {
-      if (port.administration === undefined) return notAdministered;
-      if (!client.isOrderer)
-        return problem('not-an-operator', 'Only the key of an orderer may ask this.');
-      const answer = await port.administration.takeRestartStep(Uint8Array.from(body), true);
-      return answer ? jsonResponse(answer, noStore) : notAStep;
+    handler({ channel, client, body }) {
+      const administration = administrationOf(channel);
+      if (client.isOrderer) return takeStep(administration, body, true);
+      return problem('not-an-operator', 'Only the key of an orderer may ask this.');
     },
   });
 
@@ -140,13 +132,11 @@ export async function administrationRoutes(app: App): Promise<void> {
       operationId: 'getVotedBlocks',
       summary:
         'For operators: the blocks that follow from the journal, and that a restart has to keep',
-      response: returnsJson('VotedBlocks'),
+      response: returns('VotedBlocks'),
     },
     config: { role: 'operator' },
-    async handler({ channel: { port } }) {
-      if (port.administration === undefined) return notAdministered;
-      return jsonResponse(await port.administration.reportVotedBlocks(), noStore);
-    },
+    handler: async ({ channel }) =>
+      jsonResponse(await administrationOf(channel).reportVotedBlocks(), noStore),
   });
 
   app.post('/restart/blocks', {
@@ -155,17 +145,24 @@ export async function administrationRoutes(app: App): Promise<void> {
       summary:
         'For operators: check or sign such blocks of any orderer, each preceded by its length',
       querystring: query({ approvals }),
-      body: bodyOf({ [octetStreamType]: binary }),
-      response: returnsJson('BlockVerdict'),
+      body: binaryBody,
+      response: returns('BlockVerdict'),
     },
     config: { role: 'operator' },
-    async handler({ channel: { port }, body, query }) {
-      if (port.administration === undefined) return notAdministered;
+    async handler({ channel, body, query }) {
+      const administration = administrationOf(channel);
       const blocks = splitList(Uint8Array.from(body), blocksMax);
       if (blocks === undefined)
         return problem('config-invalid', `The body is not a list of at most ${blocksMax} blocks.`);
       const signatures = query.approvals?.split(',').map((each) => Buffer.from(each, 'hex')) ?? [];
-      return jsonResponse(await port.administration.checkVotedBlocks(blocks, signatures), noStore);
+      return jsonResponse(await administration.checkVotedBlocks(blocks, signatures), noStore);
     },
   });
+}
+
+async function takeStep(administration: Administration, body: Uint8Array, isFromPeer?: true) {
+  const answer = await administration.takeRestartStep(Uint8Array.from(body), isFromPeer);
+  return answer
+    ? jsonResponse(answer, noStore)
+    : problem('config-invalid', 'The body is not a step of a restart.');
 }

@@ -1,7 +1,7 @@
 /** Routes that read blocks: one block, its header, or a range. */
+
 import type { BlockNumber } from '../../../ledger/types.ts';
 import type { Client } from '../../access/roles.ts';
-import { binary } from '../../formats/json-schema.ts';
 import { isProblem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import {
@@ -10,6 +10,7 @@ import {
   jsonResponse,
   noCache,
   type ResponseHeaders,
+  tagOf,
 } from '../../http/responses.ts';
 import type { TransactionDetail } from '../block-cache.ts';
 import type { BlockHead } from '../block-head.ts';
@@ -25,7 +26,7 @@ import {
   stepOf,
 } from '../list-range.ts';
 import { atEndOfChain, unconfirmedProblem } from '../read-waits.ts';
-import { responses, returnsJson, returnsPage } from '../schemas/operations.ts';
+import { returns, returnsPage } from '../schemas/operations.ts';
 import {
   blockParams,
   blockStart,
@@ -34,8 +35,6 @@ import {
   parameter,
   query,
 } from '../schemas/parameters.ts';
-import { schemaRef } from '../schemas.ts';
-import { hex } from '../text.ts';
 
 export const detailParameter = enumParameter(
   'Include the ids of the transactions, ids and envelopes, or neither',
@@ -55,12 +54,12 @@ export async function blockRoutes(app: App): Promise<void> {
       summary: `One block, by ${blockNames}; as octet-stream, common.Block`,
       params: blockParams,
       querystring: query({ transactions: detailParameter }),
-      response: responses({ [jsonType]: schemaRef('Block'), [octetStreamType]: binary }),
+      response: returns('Block', octetStreamType),
     },
     config: {
       roleFor: ({ block }) => (block === '0' ? 'auditor' : undefined),
       isLarge: true,
-      readsNewest: ({ block }) => block === 'latest',
+      readsNewest: beginsWithNewest,
     },
     async handler({ channel: { port, blockCache }, client, params, query, accept }) {
       const number = await resolveBlock(port, params.block);
@@ -85,9 +84,9 @@ export async function blockRoutes(app: App): Promise<void> {
       operationId: 'getHeader',
       summary: `Header and certificate of a block, by ${blockNames}: all a light client needs`,
       params: blockParams,
-      response: returnsJson('Header'),
+      response: returns('Header'),
     },
-    config: { readsNewest: ({ block }) => block === 'latest' },
+    config: { readsNewest: beginsWithNewest },
     async handler({ channel: { port, blockCache }, client, params }) {
       const number = await resolveBlock(port, params.block);
       const head = typeof number === 'object' ? number : await blockCache.readHead(number);
@@ -104,7 +103,6 @@ export async function blockRoutes(app: App): Promise<void> {
         from: parameter(
           'First block, by number or time: in either order, the first block of that time or a later one. Default: `oldest`, or `latest` in descending order',
           blockStart,
-          undefined,
         ),
         ...listParameters,
         limit: integerParameter('Maximum number of blocks', 1, 1000, 20),
@@ -142,13 +140,10 @@ export async function blockRoutes(app: App): Promise<void> {
       const promisesNewest = step < 0 && from === 'latest' && (isAtEnd || until !== undefined);
       if (promisesNewest && !hasNewestBlocks) return atEndOfChain(unconfirmedProblem(channel.port));
       if (etags.length === 0) return jsonResponse([], noCache);
-      // From the blocks and not from the body, which may have megabytes.
-      const tag = hex(
-        app.api.crypto.sha256(Buffer.from([transactions, link, ...etags].join())),
-      ).slice(0, 32);
       const headers = {
         ...noCache,
-        etag: `"${tag}"`,
+        // From the blocks and not from the body, which may have megabytes.
+        etag: `"${tagOf([transactions, link, ...etags].join())}"`,
         ...(link && { link }),
         'content-length': String(length + etags.length + 1),
       };

@@ -1,14 +1,18 @@
-/** Routes that describe a channel: the state of its chain, its orderers, and its last minutes. */
+/** Routes that describe a channel: the state of its chain, its orderers and their faults, and its last minutes. */
 
+import { toBase64 } from '../../../base/text.ts';
 import { createTurnQueue } from '../../../base/turn-queue.ts';
-import { binary, digest } from '../../formats/json-schema.ts';
+import type { Evidence } from '../../../ledger/verify/evidence.ts';
+import { arrayOf, digest } from '../../formats/json-schema.ts';
 import type { ChainJson, ClusterJson, StatisticsJson } from '../../formats/json-types.ts';
-import { problem } from '../../http/errors.ts';
-import { octetStreamType } from '../../http/media-types.ts';
+import { isProblem, problem } from '../../http/errors.ts';
+import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import { httpResponse, jsonResponse, noCache, noStore } from '../../http/responses.ts';
+import { readConfigBlocksBelow } from '../config-blocks.ts';
 import type { App } from '../context.ts';
-import { responses, returnsJson } from '../schemas/operations.ts';
+import { responses, returns } from '../schemas/operations.ts';
 import { integerParameter, parameter, query } from '../schemas/parameters.ts';
+import { schemaRef } from '../schemas.ts';
 import { formatTime } from '../text.ts';
 
 export async function chainRoutes(app: App): Promise<void> {
@@ -17,7 +21,7 @@ export async function chainRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'getChain',
       summary: 'Height, newest block hash, genesis hash and time of the chain',
-      response: returnsJson('Chain'),
+      response: returns('Chain'),
     },
     config: { role: 'auditor' },
     handler({ channel }) {
@@ -44,7 +48,7 @@ export async function chainRoutes(app: App): Promise<void> {
       summary:
         'The number of this orderer and the state of its chain, signed with a nonce of the client',
       querystring: query({ nonce: parameter('32 random bytes in hex', digest, '0'.repeat(64)) }),
-      response: returnsJson('Claim'),
+      response: returns('Claim'),
     },
     config: { role: 'auditor' },
     async handler({ channel, query }) {
@@ -72,7 +76,7 @@ export async function chainRoutes(app: App): Promise<void> {
         ),
         offset: integerParameter('First byte', 0, 2 ** 31, 0),
       }),
-      response: responses({ [octetStreamType]: binary }),
+      response: returns(octetStreamType),
     },
     config: { isLarge: true },
     async handler({ channel, query: { above, offset } }) {
@@ -84,7 +88,7 @@ export async function chainRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'getCluster',
       summary: 'The orderers of the channel, as seen by this one',
-      response: returnsJson('Cluster'),
+      response: returns('Cluster'),
     },
     async handler({ channel }) {
       const cluster = await channel.port.cluster();
@@ -110,7 +114,7 @@ export async function chainRoutes(app: App): Promise<void> {
       summary:
         'Height, view, transactions and latency at this orderer, for each of the last seconds',
       querystring: query({ seconds: integerParameter('Maximum number of samples', 1, 600, 600) }),
-      response: returnsJson('Statistics'),
+      response: returns('Statistics'),
     },
     async handler({ channel, query }) {
       const samples = (await channel.port.statistics()).slice(-query.seconds);
@@ -126,6 +130,29 @@ export async function chainRoutes(app: App): Promise<void> {
         })),
       };
       return jsonResponse(body, noStore);
+    },
+  });
+
+  // Each piece of evidence gets the config blocks that are needed to verify it offline.
+  app.get('/evidence', {
+    schema: {
+      operationId: 'listEvidence',
+      summary:
+        'Proof of orderers that signed contradictory messages, verifiable offline; usually empty',
+      response: responses({ [jsonType]: arrayOf(schemaRef('Evidence')) }),
+    },
+    async handler({ channel }) {
+      const list: Evidence[] = [];
+      for (const item of await channel.port.evidence()) {
+        const configBlocks = await readConfigBlocksBelow(
+          channel,
+          Number(item.members.configBlock) + 1,
+        );
+        if (isProblem(configBlocks)) return configBlocks;
+        const blocks = configBlocks.map(toBase64);
+        list.push({ ...item, members: { ...item.members, blocks } });
+      }
+      return jsonResponse(list, noCache);
     },
   });
 }

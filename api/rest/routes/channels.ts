@@ -1,9 +1,8 @@
 /** Routes that list, join and remove the channels of this orderer. */
 
-import { binary, matching } from '../../formats/json-schema.ts';
+import { matching } from '../../formats/json-schema.ts';
 import type { ChannelJson, ChannelsJson } from '../../formats/json-types.ts';
 import { problem } from '../../http/errors.ts';
-import { octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noCache, noContent, noStore } from '../../http/responses.ts';
 import {
   type ChannelSummary,
@@ -13,7 +12,7 @@ import {
 } from '../../port.ts';
 import type { ChannelLocation } from '../channel-urls.ts';
 import type { App } from '../context.ts';
-import { bodyOf, responses, returnsJson } from '../schemas/operations.ts';
+import { binaryBody, contentOf, responses, returns } from '../schemas/operations.ts';
 import { channelParams, parameter, query } from '../schemas/parameters.ts';
 
 const notAdministered = problem(
@@ -24,7 +23,6 @@ const notAdministered = problem(
 const approval = parameter(
   "The administrator's signature over this orderer's deletion challenge, in hex. Without it, the ledger is kept for a week, and joining with the same block 0 brings it back",
   matching('^([0-9a-f]{2}){1,256}$'),
-  undefined,
 );
 
 const problemCodes = {
@@ -64,7 +62,7 @@ export async function channelListRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'listChannels',
       summary: 'The channels of this orderer, with their state and base URL',
-      response: returnsJson('Channels'),
+      response: returns('Channels'),
     },
     handler({ location }) {
       const body: ChannelsJson = {
@@ -78,8 +76,8 @@ export async function channelListRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'joinChannel',
       summary: 'For administrators: join the channel that begins with this block 0',
-      body: bodyOf({ [octetStreamType]: binary }),
-      response: returnsJson('Channel', {
+      body: binaryBody,
+      response: responses(contentOf('Channel'), {
         headers: ['Location'],
         statuses: { 200: 'The channel was joined before', 201: 'Joined' },
       }),
@@ -98,7 +96,7 @@ export async function channelListRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'getDeletionChallenge',
       summary: 'For administrators: what the next approval to delete a channel must cover',
-      response: returnsJson('DeletionChallenge'),
+      response: returns('DeletionChallenge'),
     },
     config: { role: 'administrator' },
     async handler() {

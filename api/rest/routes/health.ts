@@ -4,14 +4,14 @@ import type { CheckJson, HealthJson } from '../../formats/json-types.ts';
 import { type HttpResponse, jsonResponse, noStore } from '../../http/responses.ts';
 import { checkJoined } from '../channel-urls.ts';
 import type { App } from '../context.ts';
-import { returnsJson } from '../schemas/operations.ts';
+import { contentOf, responses, returns } from '../schemas/operations.ts';
 
 export async function healthRoutes(app: App): Promise<void> {
   app.get('/livez', {
     schema: {
       operationId: 'getLiveness',
       summary: 'Liveness: responds while the process works. Restart the orderer only if this fails',
-      response: returnsJson('Health'),
+      response: returns('Health'),
     },
     config: { role: 'none' },
     handler: () => healthResponse({}),
@@ -21,7 +21,7 @@ export async function healthRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'getReadiness',
       summary: 'Readiness: 200 or 503, with the value and the limit of every check',
-      response: returnsJson('Health', { statuses: { 200: 'Success', 503: 'Not ready' } }),
+      response: responses(contentOf('Health'), { statuses: { 200: 'Success', 503: 'Not ready' } }),
     },
     config: { role: 'none' },
     handler({ client, location }) {

@@ -1,10 +1,13 @@
-/** Routes for the OpenAPI document, the reference page that is made from it, and the scripts and styles of all pages. */
-import { createHash } from 'node:crypto';
+/**
+ * Routes that lead into the interface: at `/` the links for programs and the dashboard for browsers, a page for each
+ * problem code, the OpenAPI document and the reference page that is made from it, and the scripts and styles of all pages.
+ */
+
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
 import type { FastifyRequest } from 'fastify';
 import { text } from '../../formats/json-schema.ts';
 import { problem, problems } from '../../http/errors.ts';
-import { htmlType, jsonType } from '../../http/media-types.ts';
+import { htmlType, jsonType, textType } from '../../http/media-types.ts';
 import {
   type HttpResponse,
   httpResponse,
@@ -12,19 +15,23 @@ import {
   jsonResponse,
   noCache,
   type ResponseHeaders,
+  tagOf,
+  textResponse,
 } from '../../http/responses.ts';
 import { type Assets, type Encoded, getAssets, selectEncoding } from '../../pages/assets.ts';
-import { securityHeaders } from '../../pages/html.ts';
+import { securityHeaders, writeDashboard } from '../../pages/html.ts';
 import type { OpenApiDocument } from '../../pages/reference/document.ts';
-import { writeReference } from '../../pages/reference/page.ts';
+import { writeProblem, writeReference } from '../../pages/reference/page.ts';
+import { checkJoined } from '../channel-urls.ts';
 import type { App } from '../context.ts';
-import { responses } from '../schemas/operations.ts';
+import { responses, returns } from '../schemas/operations.ts';
 import { named } from '../schemas/parameters.ts';
+import type { JsonOf } from '../schemas.ts';
 
 const pageType = `${htmlType}; charset=utf-8`;
 
 /** A small page, which is written for each request. */
-export function pageResponse(write: (assets: Assets | undefined) => string): HttpResponse {
+function pageResponse(write: (assets: Assets | undefined) => string): HttpResponse {
   const assets = getAssets();
   return httpResponse(pageType, write(assets), { ...noCache, ...securityHeaders(assets) });
 }
@@ -47,12 +54,66 @@ function encodedResponse(
 }
 
 export async function pageRoutes(app: App): Promise<void> {
+  app.get('/', {
+    schema: {
+      operationId: 'getIndex',
+      summary: 'Links to the main resources; for browsers, the dashboard',
+      response: returns('Index', htmlType),
+    },
+    config: { role: 'none' },
+    handler({ client, location: { name, prefix }, accept }) {
+      const { port } = app.api;
+      const isFabric = port.participation === undefined;
+      if (accept === htmlType) return pageResponse((assets) => writeDashboard(assets, isFabric));
+      const unknown = checkJoined(port, name, client);
+      if (unknown !== undefined) return unknown;
+      const links = {
+        transactions: `${prefix}/v1/transactions`,
+        blocks: `${prefix}/v1/blocks`,
+        latest: `${prefix}/v1/blocks/latest`,
+        stream: `${prefix}/v1/blocks/stream`,
+        chain: `${prefix}/v1/chain`,
+        cluster: `${prefix}/v1/cluster`,
+        channels: `${prefix}/v1/channels`,
+        ready: `${prefix}/readyz`,
+        reference: `${prefix}/openapi.json`,
+        docs: `${prefix}/docs`,
+      };
+      const body: JsonOf<'Index'> = {
+        name: 'verbatim',
+        version: port.version,
+        channel: name ?? port.defaultChannel ?? '',
+        links,
+      };
+      return jsonResponse(body, noCache);
+    },
+  });
+
+  // The `type` of every problem document is a link to this route.
+  app.get('/problems/:code', {
+    schema: {
+      operationId: 'getProblemType',
+      summary: 'Meaning and remedy of a problem code',
+      params: named({ code: text }),
+      response: returns(textType, htmlType),
+    },
+    config: { role: 'none' },
+    handler({ params: { code }, accept }) {
+      const problemType = Object.entries(problems).find(([knownCode]) => knownCode === code)?.[1];
+      if (problemType === undefined) return problem('not-found', `Unknown problem code "${code}".`);
+      if (accept === htmlType)
+        return pageResponse((assets) => writeProblem(assets, code, problemType));
+      const { status, title, remedy } = problemType;
+      return textResponse(`${status} ${code}\n\n${title}.\n${remedy}\n`, noCache);
+    },
+  });
+
   app.get('/assets/:name', {
     schema: {
       operationId: 'getAsset',
       summary: 'Scripts and styles of the dashboard',
       params: named({ name: text }),
-      response: responses({ 'text/javascript': text, 'text/css': text }),
+      response: returns('text/javascript', 'text/css'),
     },
     config: { role: 'none' },
     handler(request) {
@@ -66,19 +127,20 @@ export async function pageRoutes(app: App): Promise<void> {
     },
   });
 
+  // The page is made at the first request, and kept: it needs no role, and takes milliseconds of the only thread.
+  let reference: ReturnType<typeof makeReference> | undefined;
   app.get('/docs', {
     schema: {
       operationId: 'getReference',
       summary: 'Reference of this interface, for browsers',
-      response: responses({ [htmlType]: text }),
+      response: returns(htmlType),
     },
     config: { role: 'none' },
     async handler(request) {
       const document = await app.readOpenApi('');
-      const { version } = app.api.port;
       const assets = getAssets();
-      if (reference?.version !== version || reference.assets !== assets)
-        reference = makeReference(version, assets, document);
+      if (reference === undefined || reference.assets !== assets)
+        reference = makeReference(assets, document);
       const headers = { ...noCache, ...securityHeaders(assets) };
       return encodedResponse(request, reference.content, reference.tag, headers);
     },
@@ -103,20 +165,9 @@ const openApiSchema = {
   required: ['openapi', 'info', 'paths', 'components'],
 };
 
-type Reference = {
-  readonly version: string;
-  readonly assets: Assets | undefined;
-  readonly content: Encoded;
-  readonly tag: string;
-};
-
-/** Made at the first request, and kept: it needs no role, and takes milliseconds of the only thread. */
-let reference: Reference | undefined;
-
-function makeReference(version: string, assets: Assets | undefined, document: object): Reference {
+function makeReference(assets: Assets | undefined, document: object) {
   const identity = Buffer.from(writeReference(assets, document as OpenApiDocument, problems));
   const br = brotliCompressSync(identity, { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } });
   const content = { type: pageType, identity, br, gzip: gzipSync(identity) };
-  const tag = createHash('sha256').update(identity).digest('hex').slice(0, 32);
-  return { version, assets, content, tag };
+  return { assets, content, tag: tagOf(identity) };
 }

@@ -13,16 +13,17 @@ import { formatPolicy, proofsOffCause } from '../../../proofs/chain-policy.ts';
 import { isRefusal, type Refusal } from '../../../proofs/log-reads.ts';
 import { formatProof } from '../../../proofs/proof.ts';
 import { parseTilePath } from '../../../proofs/tiles.ts';
-import { binary, described, text } from '../../formats/json-schema.ts';
+import { described, text } from '../../formats/json-schema.ts';
 import { isProblem, type Problem, problem } from '../../http/errors.ts';
 import { octetStreamType, textType } from '../../http/media-types.ts';
-import { type HttpResponse, httpResponse, noCache, noStore } from '../../http/responses.ts';
+import { httpResponse, noCache, textResponse } from '../../http/responses.ts';
 import { confirmNewestBlocks } from '../../waits.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
 import { unconfirmedProblem } from '../read-waits.ts';
-import { responses } from '../schemas/operations.ts';
+import { returns } from '../schemas/operations.ts';
 import { enumParameter, named, parameter, query, uint64Text } from '../schemas/parameters.ts';
+import { hex } from '../text.ts';
 import { findCertified, idParams } from './transactions.ts';
 
 const problemCodes = {
@@ -33,9 +34,6 @@ const problemCodes = {
 } as const;
 
 const problemOf = ({ refusal, why }: Refusal): Problem => problem(problemCodes[refusal], why);
-
-const textResponse = (body: string): HttpResponse =>
-  httpResponse(`${textType}; charset=utf-8`, body, noStore);
 
 export async function proofRoutes(app: App): Promise<void> {
   app.get('/transactions/:id/proof', {
@@ -51,7 +49,7 @@ export async function proofRoutes(app: App): Promise<void> {
           'true',
         ),
       }),
-      response: responses({ [textType]: text }),
+      response: returns(textType),
     },
     async handler({ channel, params: { id }, query }) {
       const transaction = await findCertified(channel, id);
@@ -76,7 +74,7 @@ export async function proofRoutes(app: App): Promise<void> {
           'all',
         ),
       }),
-      response: responses({ [textType]: text }),
+      response: returns(textType),
     },
     config: { role: 'auditor' },
     async handler({ channel: { port }, query: { covers }, getSignal }) {
@@ -94,9 +92,9 @@ export async function proofRoutes(app: App): Promise<void> {
       summary:
         'The keys and the quorum that verify proofs (c2sp.org/tlog-policy). Whoever does not trust this orderer derives them from block 0',
       querystring: query({
-        block: parameter('The policy that was in force after this block', uint64Text, undefined),
+        block: parameter('The policy that was in force after this block', uint64Text),
       }),
-      response: responses({ [textType]: text }),
+      response: returns(textType),
     },
     config: { role: 'auditor', isLarge: true, readsNewest: () => true },
     async handler({ channel, query: { block = Number.POSITIVE_INFINITY } }) {
@@ -122,7 +120,7 @@ export async function proofRoutes(app: App): Promise<void> {
           'Level or `entries`, index, and the width of a partial tile: `0/x001/067.p/17`',
         ),
       }),
-      response: responses({ [octetStreamType]: binary }),
+      response: returns(octetStreamType),
     },
     config: { role: 'auditor' },
     async handler({ channel, params }) {
@@ -132,7 +130,7 @@ export async function proofRoutes(app: App): Promise<void> {
       const bytes = await channel.port.transparencyLog.readTile(tile);
       if (isRefusal(bytes)) return problemOf(bytes);
       // After a restore the same path has other hashes, so caches must ask again, as for blocks.
-      const etag = `"${Buffer.from(app.api.crypto.sha256(bytes)).toString('hex')}"`;
+      const etag = `"${hex(app.api.crypto.sha256(bytes))}"`;
       return httpResponse(octetStreamType, bytes, { ...noCache, etag });
     },
   });

@@ -1,7 +1,8 @@
 /** Routes that return many blocks in stored form, for clients that copy and verify the chain. */
+
 import { encodeList } from '../../../ledger/envelope.ts';
 import type { BlockNumber } from '../../../ledger/types.ts';
-import { binary, text } from '../../formats/json-schema.ts';
+import { text } from '../../formats/json-schema.ts';
 import { isProblem } from '../../http/errors.ts';
 import { blocksType } from '../../http/media-types.ts';
 import { type HandlerResult, httpResponse, noStore } from '../../http/responses.ts';
@@ -10,9 +11,10 @@ import { resolveBlock } from '../block-names.ts';
 import { readCursor } from '../chain-stream.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
+import { beginsWithNewest } from '../list-range.ts';
 import { checkKnownBlock } from '../position-check.ts';
 import { unconfirmedProblem } from '../read-waits.ts';
-import { responses } from '../schemas/operations.ts';
+import { returns } from '../schemas/operations.ts';
 import {
   blockStart,
   integerParameter,
@@ -36,9 +38,9 @@ export async function storedBlockRoutes(app: App): Promise<void> {
         from: parameter('First block, by number or time', blockStart, 'oldest'),
         limit: integerParameter('Maximum number of blocks', 1, 1000, 1000),
       }),
-      response: responses({ [blocksType]: binary }),
+      response: returns(blocksType),
     },
-    config: { isLarge: true, readsNewest: ({ from }) => from === 'latest' },
+    config: { isLarge: true, readsNewest: beginsWithNewest },
     async handler({ channel, query }) {
       const from = await resolveBlock(channel.port, query.from, 'from');
       if (typeof from === 'object') return from;
@@ -52,7 +54,7 @@ export async function storedBlockRoutes(app: App): Promise<void> {
       summary:
         'The next config blocks in stored form, each preceded by its length as a varint. They are never pruned',
       querystring: query({ after: parameter('The list begins after this block', uint64Text, '0') }),
-      response: responses({ [blocksType]: binary }),
+      response: returns(blocksType),
     },
     config: { role: 'auditor', isLarge: true },
     async handler({ channel, query }) {
@@ -75,12 +77,11 @@ export async function storedBlockRoutes(app: App): Promise<void> {
         after: parameter(
           'Replaces `from`: the number of the last block that the client has, `@`, and its hash. If the chain no longer has that block, the response is 409 `history-replaced`',
           text,
-          undefined,
         ),
       }),
-      response: responses({ [blocksType]: binary }),
+      response: returns(blocksType),
     },
-    config: { readsNewest: ({ from }) => from === 'latest' },
+    config: { readsNewest: beginsWithNewest },
     async handler({ channel, query, getSignal }) {
       const cursor = readCursor(undefined, query.after, false);
       if (isProblem(cursor)) return cursor;

@@ -25,7 +25,7 @@ const rangeParameters = {
     blockStart,
     'latest',
   ),
-  until: parameter('Last block. Without it, the stream follows the chain', uint64Text, undefined),
+  until: parameter('Last block. Without it, the stream follows the chain', uint64Text),
   positions: enumParameter(
     '`hashed`: each id ends with `@` and the hash of its block, so that a client that continues after it gets 409 `history-replaced` if the chain no longer has that block. A position with a hash implies this',
     ['plain', 'hashed'],
@@ -34,7 +34,6 @@ const rangeParameters = {
   after: parameter(
     'The last `id` that the client has stored. It replaces `from`, and `Last-Event-ID` replaces both',
     text,
-    undefined,
   ),
 };
 

@@ -41,7 +41,6 @@ export const submitSchema = {
     sign: enumParameter(
       'The octet-stream or the JSON document is data that this orderer wraps in an envelope and signs',
       ['orderer'],
-      undefined,
     ),
     results: enumParameter('Items of a list to include in the response', ['all', 'refused'], 'all'),
   }),

@@ -52,7 +52,7 @@ export async function transactionListRoutes(app: App): Promise<void> {
       }),
       response: returnsPage('ListedTransaction'),
     },
-    config: { isLarge: true, readsNewest: ({ block }) => block === 'latest' },
+    config: { isLarge: true, readsNewest: beginsWithNewest },
     async handler({
       channel,
       client,
@@ -94,12 +94,10 @@ export async function transactionListRoutes(app: App): Promise<void> {
         from: parameter(
           'First block, by number or time. The list begins at that time. Default: `oldest`, or `latest` in descending order',
           blockStart,
-          undefined,
         ),
         index: parameter(
           'Index of the first transaction in block `from`. Default: 0, or the last one in descending order',
           indexSchema,
-          undefined,
         ),
         ...listParameters,
         ...filterParameters,

@@ -13,7 +13,7 @@ import {
   ordererNonceOf,
   writerNonceOf,
 } from '../../formats/idempotency-keys.ts';
-import { binary, digest, text, type ValuesOf } from '../../formats/json-schema.ts';
+import { digest, text, type ValuesOf } from '../../formats/json-schema.ts';
 import type { TransactionJson } from '../../formats/json-types.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
@@ -30,9 +30,8 @@ import { placeIn, placeJson } from '../block-head.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import { readConfigBlocksBelow } from '../config-blocks.ts';
 import type { App } from '../context.ts';
-import { responses, returnsJson } from '../schemas/operations.ts';
+import { returns } from '../schemas/operations.ts';
 import { integerParameter, named, parameter, query } from '../schemas/parameters.ts';
-import { schemaRef } from '../schemas.ts';
 import { hex } from '../text.ts';
 import {
   contentAt,
@@ -95,7 +94,7 @@ export async function transactionRoutes(app: App): Promise<void> {
         'Status and position of a transaction, with `decode` its data; as octet-stream, its envelope',
       params: idParams,
       querystring: query({ decode: decodeParameter }),
-      response: responses({ [jsonType]: schemaRef('Transaction'), [octetStreamType]: binary }),
+      response: returns('Transaction', octetStreamType),
     },
     handler: ({ channel, params: { id }, query: { decode }, accept }) =>
       readTransaction(app.api.crypto, channel, { id }, decode, accept),
@@ -106,7 +105,7 @@ export async function transactionRoutes(app: App): Promise<void> {
       operationId: 'findTransactionByKey',
       summary: 'The same for the transaction that was submitted with an idempotency key',
       querystring: query({ ...keyParameters, decode: decodeParameter }),
-      response: responses({ [jsonType]: schemaRef('Transaction'), [octetStreamType]: binary }),
+      response: returns('Transaction', octetStreamType),
     },
     async handler({ channel, client, query, accept }) {
       const { crypto } = app.api;
@@ -128,7 +127,7 @@ export async function transactionRoutes(app: App): Promise<void> {
       operationId: 'getReceipt',
       summary: 'Proof that a transaction is in the chain, verifiable offline; 404 until certified',
       params: idParams,
-      response: returnsJson('Receipt'),
+      response: returns('Receipt'),
     },
     config: { isLarge: true },
     async handler({ channel, params }) {
@@ -207,19 +206,17 @@ export function decodedResponse(
 const numberMax = Number.MAX_SAFE_INTEGER;
 
 const keyParameters = {
-  key: parameter('The idempotency key. Required', text, undefined),
+  key: parameter('The idempotency key. Required', text),
   index: integerParameter('Position of the item in its list, or of the file', 0, numberMax, 0),
   client: parameter(
     'For data that an orderer has signed: the name of the client that sent it, which is empty without credentials. Default: the sender of this request',
     text,
-    undefined,
   ),
   identity: parameter(
     'For data that a writer has signed: its public key or certificate, in PEM',
     text,
-    undefined,
   ),
-  mspId: parameter(`With \`identity\`: its MSP id. Default: \`${defaultMspId}\``, text, undefined),
+  mspId: parameter(`With \`identity\`: its MSP id. Default: \`${defaultMspId}\``, text),
   line: integerParameter('With `identity`: the line of `verbatim submit --lines`', 0, numberMax, 0),
 };
 

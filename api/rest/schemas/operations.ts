@@ -2,6 +2,7 @@
 
 import {
   arrayOf,
+  binary,
   described,
   type Schema,
   type Typed,
@@ -9,7 +10,7 @@ import {
   uint,
   uint64,
 } from '../../formats/json-schema.ts';
-import { jsonType, problemType } from '../../http/media-types.ts';
+import { jsonType, octetStreamType, problemType } from '../../http/media-types.ts';
 import { type SchemaName, schemaRef } from '../schemas.ts';
 import { named } from './parameters.ts';
 
@@ -23,6 +24,8 @@ const mediaTypes = (content: Content): MediaTypes => ({
 
 /** A request body in one of these media types. The handler gets its bytes. */
 export const bodyOf = (content: Content): Typed<Uint8Array> => mediaTypes(content);
+
+export const binaryBody = bodyOf({ [octetStreamType]: binary });
 
 export const idempotencyKeyHeader = named({
   'Idempotency-Key': described(
@@ -71,11 +74,22 @@ export function responses(
   return { ...Object.fromEntries(entries), default: problemResponse };
 }
 
-/** The responses of a route that returns only JSON, of this schema. */
-export const returnsJson = (name: SchemaName, options?: ResponseOptions) =>
-  responses({ [jsonType]: schemaRef(name) }, options);
+/** The name of a schema stands for JSON of that schema, and a media type for any text or any bytes. */
+type Form = SchemaName | `${string}/${string}`;
 
-/** The same for a page of items, which has a link to the next one. */
+export function contentOf(...forms: readonly Form[]): Content {
+  const entries = forms.map((form) =>
+    form.includes('/')
+      ? [form, form.startsWith('text/') ? text : binary]
+      : [jsonType, schemaRef(form as SchemaName)],
+  );
+  return Object.fromEntries(entries);
+}
+
+/** The responses of a route that answers 200 in one of these forms. */
+export const returns = (...forms: readonly Form[]) => responses(contentOf(...forms));
+
+/** The responses of a route that returns a page of items, with a link to the next one. */
 export const returnsPage = (item: SchemaName) =>
   responses({ [jsonType]: arrayOf(schemaRef(item)) }, { headers: ['Link'] });
 

@@ -3,6 +3,7 @@
  * document is made from them.
  */
 import {
+  enumOf,
   type Members,
   matching,
   type Schema,
@@ -25,11 +26,11 @@ export function named<M extends Members>(properties: M): Parameters<M> {
 }
 
 /** Without a default, the value of an absent parameter is undefined. */
-export function parameter<T, D extends T | undefined>(
+export function parameter<T, D extends T | undefined = undefined>(
   description: string,
   schema: Typed<T>,
-  defaultValue: D,
-): Typed<T | D> {
+  defaultValue?: D,
+): Typed<T | NoInfer<D>> {
   return {
     description,
     ...(schema as Schema),
@@ -38,11 +39,11 @@ export function parameter<T, D extends T | undefined>(
 }
 
 /** One of several fixed strings. */
-export const enumParameter = <const T extends string, D extends T | undefined>(
+export const enumParameter = <const T extends string, D extends T | undefined = undefined>(
   description: string,
   values: readonly T[],
-  defaultValue: D,
-): Typed<T | D> => parameter<T, D>(description, { type: 'string', enum: values }, defaultValue);
+  defaultValue?: D,
+) => parameter(description, enumOf(...values), defaultValue);
 
 export const integerParameter = (
   description: string,
