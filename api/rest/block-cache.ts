@@ -11,15 +11,7 @@ import type { BlockNumber, Place } from '../../ledger/types.ts';
 import type { PlaceJson } from '../formats/json-types.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import type { ChannelPort, Unreadable } from '../port.ts';
-import {
-  type BlockHead,
-  type BlockStamp,
-  blockText,
-  placeIn,
-  placeJson,
-  toBlockHead,
-  toBlockStamp,
-} from './block-head.ts';
+import { type BlockHead, blockText, placeIn, placeJson, toBlockHead } from './block-head.ts';
 import { base64, formatNumber, hex } from './text.ts';
 
 /** How much of its transactions the JSON of a block contains. */
@@ -115,10 +107,6 @@ export class BlockCache {
   readonly #cache: SharedCache;
   /** Not the name of the channel: after its removal, another chain may get that name. */
   readonly #keyPrefix = `${cacheCount++} `;
-  /** The clients that have waited for one block ask for their places together, and only once. */
-  #stampRead:
-    | { readonly number: BlockNumber; readonly stamp: Promise<BlockStamp | undefined> }
-    | undefined;
 
   constructor(port: ChannelPort, sha256: Crypto['sha256'], cache: SharedCache) {
     this.#port = port;
@@ -133,11 +121,16 @@ export class BlockCache {
 
   /** The place of a certified transaction, with hash and time of its block if these can be read. */
   async readPlace(place: Place): Promise<PlaceJson> {
-    const number = place.block;
-    if (this.#stampRead?.number !== number)
-      this.#stampRead = { number, stamp: this.#loadStamp(number) };
-    const header = await this.#stampRead.stamp;
-    return header === undefined ? placeJson(place) : placeIn({ header }, place.index);
+    const head = await this.readHead(place.block);
+    return isProblem(head) ? placeJson(place) : placeIn(head, place.index);
+  }
+
+  /** If the block is pruned or damaged, the next one may still have its hash. */
+  async readHash(number: BlockNumber): Promise<string | Problem> {
+    const head = await this.readHead(number);
+    if (!isProblem(head)) return head.header.hash;
+    const next = await this.readHead(number + 1);
+    return isProblem(next) ? head : next.header.previousHash;
   }
 
   read(number: BlockNumber): Promise<ParsedBlock | Problem> {
@@ -158,6 +151,24 @@ export class BlockCache {
     return { head, text: () => block.toJson(detail), textLength: () => block.jsonLength(detail) };
   }
 
+  /**
+   * The config blocks between block 0 and block `number`, oldest first. With them, a verifier that trusts only block 0 can
+   * derive the consenters of a later block. The search goes backwards: each block names the newest config block up to itself.
+   */
+  async readConfigsBelow(number: BlockNumber): Promise<Uint8Array[] | Problem> {
+    const configBlocks: Uint8Array[] = [];
+    for (let next = number - 1; next > 0;) {
+      const head = await this.readHead(next);
+      if (isProblem(head)) return head;
+      if (head.lastConfig === 0) break;
+      const configBlock = await this.read(head.lastConfig);
+      if (isProblem(configBlock)) return configBlock;
+      configBlocks.unshift(configBlock.bytes);
+      next = head.lastConfig - 1;
+    }
+    return configBlocks;
+  }
+
   clear(): void {
     for (const key of [...this.#cache.keys()])
       if (key.startsWith(this.#keyPrefix)) this.#cache.delete(key);
@@ -165,16 +176,6 @@ export class BlockCache {
 
   #fetch<T extends Entry>(name: string, load: () => Promise<T>): Promise<T> {
     return this.#cache.fetch(this.#keyPrefix + name, { context: load }) as Promise<T>;
-  }
-
-  /** Its readers share it only while it is under way, so that a failure is not kept. */
-  async #loadStamp(number: BlockNumber): Promise<BlockStamp | undefined> {
-    try {
-      const record = await this.#port.record(number);
-      return 'kind' in record ? undefined : toBlockStamp(record);
-    } finally {
-      if (this.#stampRead?.number === number) this.#stampRead = undefined;
-    }
   }
 
   async #loadHead(number: BlockNumber): Promise<BlockHead | Problem> {

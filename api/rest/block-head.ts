@@ -1,10 +1,8 @@
 /** What the API says about a block apart from its transactions. The block's record suffices for it. */
 
 import type { BlockRecord } from '../../ledger/block-record.ts';
-import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
+import { parseCertificate } from '../../ledger/certificate.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import { empty, getBytes } from '../../ledger/protobuf.ts';
-import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockNumber, Place } from '../../ledger/types.ts';
 import { describeHeader } from '../formats/header-json.ts';
 import type { BlockJson, HeaderJson, PlaceJson } from '../formats/json-types.ts';
@@ -40,22 +38,12 @@ export function toBlockHead(
   return { number, lastConfig, header: json, count, size, etagPrefix };
 }
 
-/** What the place of a transaction says about its block, once that is certified. */
-export type BlockStamp = Pick<HeaderJson, 'number' | 'hash' | 'time'>;
-
-/** Reads no signature, which is most of the work for a head. */
-export function toBlockStamp({ number, hash, metadata: [slot = empty] }: BlockRecord): BlockStamp {
-  const value = getBytes(slot, proto.Metadata.value);
-  const agreed = parseConsenterMetadata(
-    getBytes(value, proto.OrdererBlockMetadata.consenterMetadata),
-  );
-  return { number: String(number), hash, time: agreed ? formatTime(agreed.timeMs) : null };
-}
-
 export const placeJson = ({ block, index }: Place): PlaceJson => ({ number: String(block), index });
 
 export function placeIn(
-  { header: { number, hash, time } }: { readonly header: BlockStamp },
+  {
+    header: { number, hash, time },
+  }: { readonly header: Pick<HeaderJson, 'number' | 'hash' | 'time'> },
   index: number,
 ): PlaceJson {
   return time === null ? { number, index, hash } : { number, index, hash, time };

@@ -21,7 +21,7 @@ import type { CancelSignal, ChannelPort } from '../port.ts';
 import type { BlockCache } from './block-cache.ts';
 import { isTime, resolveStart } from './block-names.ts';
 import type { ChannelContext } from './channel-contexts.ts';
-import { checkKnownBlock, readBlockHash } from './position-check.ts';
+import { checkKnownBlock } from './position-check.ts';
 
 /** `index`: of the first transaction in block `from`. `until`: the last block. */
 export type StreamRange = {
@@ -226,7 +226,7 @@ async function idBefore(
   hasHashes: boolean,
 ): Promise<string | undefined> {
   const number = index === 0 ? block - 1 : block;
-  const hash = hasHashes && number >= 0 ? await readBlockHash(blockCache, number) : undefined;
+  const hash = hasHashes && number >= 0 ? await blockCache.readHash(number) : undefined;
   if (typeof hash === 'object') return undefined;
   return formatId(formatPosition(number, hash, index === 0 ? undefined : index - 1));
 }

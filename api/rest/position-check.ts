@@ -1,23 +1,10 @@
 /** Compares the hash in a follower's position with the chain of this orderer. */
-import type { BlockNumber } from '../../ledger/types.ts';
 import type { KnownBlock } from '../formats/positions.ts';
-import { isProblem, type Problem, problem } from '../http/errors.ts';
+import { type Problem, problem } from '../http/errors.ts';
 import type { CancelSignal } from '../port.ts';
 import { confirmNewestBlocks } from '../waits.ts';
-import type { BlockCache } from './block-cache.ts';
 import type { ChannelContext } from './channel-contexts.ts';
 import { formatNumber } from './text.ts';
-
-/** If the block is pruned or damaged, the next one may still have its hash. */
-export async function readBlockHash(
-  blockCache: BlockCache,
-  number: BlockNumber,
-): Promise<string | Problem> {
-  const head = await blockCache.readHead(number);
-  if (!isProblem(head)) return head.header.hash;
-  const next = await blockCache.readHead(number + 1);
-  return isProblem(next) ? head : next.header.previousHash;
-}
 
 /**
  * `present`: the chain has this block. `unknown`: this orderer has too few blocks, and may only be
@@ -35,7 +22,7 @@ export async function checkKnownBlock(
     const finding = `The position is in block ${formatNumber(number)}, but the chain ends with block ${height - 1}`;
     return historyReplaced(finding, height);
   }
-  const actual = await readBlockHash(blockCache, number);
+  const actual = await blockCache.readHash(number);
   if (typeof actual !== 'string') return actual;
   if (actual === hash) return 'present';
   const finding = `Block ${number} has the hash ${actual}, and not that of the position`;

@@ -2,14 +2,12 @@
 import { isUtf8 } from 'node:buffer';
 import { describeCreator } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { type EnvelopeContent, readContent } from '../formats/envelope-content.ts';
-import type { ListedTransactionJson } from '../formats/json-types.ts';
 import type { ParsedBlock } from './block-cache.ts';
 import { checkJsonData } from './json-data.ts';
 import { enumParameter } from './schemas/parameters.ts';
-import { base64, hex, toBuffer } from './text.ts';
+import { base64, toBuffer } from './text.ts';
 
 export type Decoding = 'base64' | 'text' | 'json';
 
@@ -47,21 +45,3 @@ export function decodeData(data: Uint8Array, decoding: Decoding): DecodedData {
 /** The JSON of an object that has members, with `data` as its last one. */
 export const withData = (members: object, dataJson: string): string =>
   `${JSON.stringify(members).slice(0, -1)},"data":${dataJson}}`;
-
-/** `ListedTransactionJson` as text, with the members of `others`. */
-export function listedTransactionText(
-  sha256: Crypto['sha256'],
-  block: ParsedBlock,
-  index: number,
-  decoding: Decoding | undefined,
-  others: object = {},
-): string {
-  const { content, data } = contentAt(sha256, block, index);
-  const id = hex(computeEnvelopeId(sha256, block.envelopes[index] ?? empty));
-  const members: ListedTransactionJson = { id, index, ...content, ...others };
-  if (decoding === undefined) return JSON.stringify(members);
-  const decoded = decodeData(data, decoding);
-  return decoded.kind === 'decoded'
-    ? withData(members, decoded.json)
-    : JSON.stringify({ ...members, dataError: decoded.why });
-}

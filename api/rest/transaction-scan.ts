@@ -8,14 +8,17 @@ import { createTurnQueue } from '../../base/turn-queue.ts';
 import type { CreatorName } from '../../ledger/block-record.ts';
 import { headerTypeNames } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { isFingerprint, matchesFilter } from '../formats/envelope-content.ts';
+import type { ListedTransactionJson } from '../formats/json-types.ts';
 import type { ChannelPort } from '../port.ts';
 import type { ParsedBlock } from './block-cache.ts';
 import { placeIn } from './block-head.ts';
 import type { Step } from './list-range.ts';
 import { enumParameter, parameter } from './schemas/parameters.ts';
-import { contentAt, type Decoding, listedTransactionText } from './transaction-content.ts';
+import { hex } from './text.ts';
+import { contentAt, type Decoding, decodeData, withData } from './transaction-content.ts';
 
 export const filterParameters = {
   creator: parameter<string>(
@@ -131,7 +134,7 @@ export class TransactionScan {
 
   /** Examines transactions from index `from` on: at least one if there is one, perhaps not all. */
   async nextSlice(block: ParsedBlock, from: number, matchesMax: number): Promise<Slice> {
-    const { decode, hasPlace, step = 1 } = this.#options;
+    const { step = 1 } = this.#options;
     if (from === (step > 0 ? 0 : block.envelopes.length - 1)) this.#cost += blockCost;
     if (this.#isTurnOver) {
       await waitForTurn();
@@ -142,9 +145,8 @@ export class TransactionScan {
     for (; index >= 0 && index < block.envelopes.length; index += step) {
       if (matches.length === matchesMax || this.#isTurnOver) break;
       this.#cost += envelopeCost + (block.envelopes[index] as Uint8Array).length;
-      if (!this.#isMatch(block, index)) continue;
-      const place = hasPlace ? { block: placeIn(block.head, index) } : {};
-      const text = listedTransactionText(this.#sha256, block, index, decode, place);
+      const text = this.#describe(block, index);
+      if (text === undefined) continue;
       matches.push({ index, text });
       this.#cost += envelopeCost;
     }
@@ -155,10 +157,18 @@ export class TransactionScan {
     return this.#cost - this.#costAtLastTurn >= costPerTurnMax;
   }
 
-  #isMatch(block: ParsedBlock, index: number): boolean {
-    const { creator, type } = this.#options;
-    if (creator === undefined && type === undefined) return true;
-    return matchesFilter(contentAt(this.#sha256, block, index).content, this.#options);
+  /** `ListedTransactionJson` as text. Undefined if the transaction does not match the filter. */
+  #describe(block: ParsedBlock, index: number): string | undefined {
+    const { decode, hasPlace } = this.#options;
+    const { content, data } = contentAt(this.#sha256, block, index);
+    if (!matchesFilter(content, this.#options)) return undefined;
+    const id = hex(computeEnvelopeId(this.#sha256, block.envelopes[index]!));
+    const place = hasPlace && { block: placeIn(block.head, index) };
+    const members: ListedTransactionJson = { id, index, ...content, ...place };
+    const decoded = decode && decodeData(data, decode);
+    return decoded?.kind === 'decoded'
+      ? withData(members, decoded.json)
+      : JSON.stringify({ ...members, dataError: decoded?.why });
   }
 }
 

@@ -8,7 +8,6 @@ import type { ChainJson, ClusterJson, StatisticsJson } from '../../formats/json-
 import { isProblem, problem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import { httpResponse, jsonResponse, noCache, noStore } from '../../http/responses.ts';
-import { readConfigBlocksBelow } from '../config-blocks.ts';
 import type { App } from '../context.ts';
 import { responses, returns } from '../schemas/operations.ts';
 import { integerParameter, parameter, query } from '../schemas/parameters.ts';
@@ -144,8 +143,7 @@ export async function chainRoutes(app: App): Promise<void> {
     async handler({ channel }) {
       const list: Evidence[] = [];
       for (const item of await channel.port.evidence()) {
-        const configBlocks = await readConfigBlocksBelow(
-          channel,
+        const configBlocks = await channel.blockCache.readConfigsBelow(
           Number(item.members.configBlock) + 1,
         );
         if (isProblem(configBlocks)) return configBlocks;

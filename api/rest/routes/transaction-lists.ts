@@ -4,8 +4,8 @@ import type { BlockNumber } from '../../../ledger/types.ts';
 import type { Typed } from '../../formats/json-schema.ts';
 import { isProblem, type Problem } from '../../http/errors.ts';
 import { jsonType } from '../../http/media-types.ts';
-import { httpResponse, noStore } from '../../http/responses.ts';
-import type { CancelSignal } from '../../port.ts';
+import { httpResponse, noStore, type ResponseHeaders } from '../../http/responses.ts';
+import type { ParsedBlock } from '../block-cache.ts';
 import { isHash, resolveBlock, resolveNewest, resolveStart } from '../block-names.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
@@ -64,23 +64,14 @@ export async function transactionListRoutes(app: App): Promise<void> {
       const block = typeof number === 'object' ? number : await channel.blockCache.read(number);
       if (isProblem(block)) return block;
       const scan = new TransactionScan(app.api.crypto.sha256, { decode, hasPlace: false });
-      const count = block.envelopes.length;
-      const texts: string[] = [];
-      let next = from;
-      for (let length = 0; next < count && texts.length < limit && length < pageLengthMax;) {
-        const slice = await scan.nextSlice(block, next, limit - texts.length);
-        for (const { text } of slice.matches) {
-          texts.push(text);
-          length += text.length;
-        }
-        next = slice.next;
-      }
+      const page = createPage(scan, limit);
+      const next = await page.addMatches(block, from);
       // Not `latest`, which may be another block by then.
       const name = isHash(params.block) ? params.block : block.head.number;
       const nextPath = `${basePath}/blocks/${name}/transactions`;
-      return httpResponse(jsonType, `[${texts.join()}]`, {
+      return page.toResponse({
         ...blockHeaders(client, params, block.head, `${from}-${next}.${decode ?? 'plain'}`),
-        ...(next < count && nextLink(nextPath, { from: next, limit, decode })),
+        ...(next < block.head.count && nextLink(nextPath, { from: next, limit, decode })),
       });
     },
   });
@@ -134,9 +125,11 @@ export async function transactionListRoutes(app: App): Promise<void> {
             };
       const options = { creator, type, decode, hasPlace: true, step };
       const scan = new TransactionScan(app.api.crypto.sha256, options);
-      const page = await readPage(channel, scan, range, limit, getSignal());
-      if (isProblem(page)) return page;
-      const { texts, from, index = step > 0 ? 0 : undefined } = page;
+      const signal = getSignal();
+      const page = createPage(scan, limit, () => scan.cost >= pageCostMax || signal.aborted);
+      const nextStart = await fillPage(page, channel, range);
+      if (isProblem(nextStart)) return nextStart;
+      const { from, index = step > 0 ? 0 : undefined } = nextStart;
       const isComplete = isBeyond(from, last, step) || (from >= height && hasNewestBlocks);
       const next = {
         from,
@@ -149,7 +142,7 @@ export async function transactionListRoutes(app: App): Promise<void> {
         decode,
       };
       // Not cached: the same transactions may have a next page later, which their ETag would not show.
-      const response = httpResponse(jsonType, `[${texts.join()}]`, {
+      const response = page.toResponse({
         ...noStore,
         ...(!isComplete && nextLink(`${basePath}/transactions`, next)),
       });
@@ -164,18 +157,36 @@ type PageStart = { readonly from: BlockNumber; readonly index: number | undefine
 /** `last`: the last block to read. */
 type PageRange = PageStart & { readonly last: BlockNumber; readonly step: Step };
 
-/** Returns the JSON of each transaction of a page, and where the next page begins. */
-async function readPage(
-  { port, blockCache }: ChannelContext,
-  scan: TransactionScan,
-  { from: first, index, last, step }: PageRange,
-  limit: number,
-  signal: CancelSignal,
-): Promise<(PageStart & { readonly texts: readonly string[] }) | Problem> {
+/** Collects the JSON of the transactions that the scan finds. `isOver` can end the page early. */
+function createPage(scan: TransactionScan, limit: number, isOver = () => false) {
   const texts: string[] = [];
   let length = 0;
-  const isFull = (): boolean =>
-    texts.length === limit || length >= pageLengthMax || scan.cost >= pageCostMax || signal.aborted;
+  const isFull = (): boolean => texts.length === limit || length >= pageLengthMax || isOver();
+
+  /** Begins at index `next`. Returns the index at which the next page begins, which may lie outside the block. */
+  async function addMatches(block: ParsedBlock, next: number): Promise<number> {
+    do {
+      const slice = await scan.nextSlice(block, next, limit - texts.length);
+      for (const { text } of slice.matches) {
+        texts.push(text);
+        length += text.length;
+      }
+      next = slice.next;
+    } while (next in block.envelopes && !isFull());
+    return next;
+  }
+
+  const toResponse = (headers: ResponseHeaders) =>
+    httpResponse(jsonType, `[${texts.join()}]`, headers);
+  return { scan, isFull, addMatches, toResponse };
+}
+
+/** Returns where the next page begins. */
+async function fillPage(
+  { scan, isFull, addMatches }: ReturnType<typeof createPage>,
+  { port, blockCache }: ChannelContext,
+  { from: first, index, last, step }: PageRange,
+): Promise<PageStart | Problem> {
   let from = first;
   while (!isBeyond(from, last, step) && !isFull()) {
     const wanted = await (step > 0
@@ -187,20 +198,14 @@ async function readPage(
     if (isProblem(block) && from === first) return block;
     // The next page begins with this block, and reports its problem.
     if (isProblem(block)) break;
-    const count = block.envelopes.length;
-    const isInBlock = (each: number): boolean => each >= 0 && each < count;
-    let next: number = step > 0 ? (index ?? 0) : Math.min(index ?? count, count - 1);
-    do {
-      const slice = await scan.nextSlice(block, next, limit - texts.length);
-      for (const { text } of slice.matches) {
-        texts.push(text);
-        length += text.length;
-      }
-      next = slice.next;
-    } while (isInBlock(next) && !isFull());
-    [from, index] = isInBlock(next) ? [from, next] : [from + step, undefined];
+    const { count } = block.head;
+    const next: number = await addMatches(
+      block,
+      step > 0 ? (index ?? 0) : Math.min(index ?? count, count - 1),
+    );
+    [from, index] = next in block.envelopes ? [from, next] : [from + step, undefined];
   }
-  return { texts, from, index };
+  return { from, index };
 }
 
 /**

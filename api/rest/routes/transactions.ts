@@ -28,7 +28,6 @@ import type { ChannelPort, TransactionStatus } from '../../port.ts';
 import type { ParsedBlock } from '../block-cache.ts';
 import { placeIn, placeJson } from '../block-head.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
-import { readConfigBlocksBelow } from '../config-blocks.ts';
 import type { App } from '../context.ts';
 import { returns } from '../schemas/operations.ts';
 import { integerParameter, named, parameter, query } from '../schemas/parameters.ts';
@@ -135,7 +134,9 @@ export async function transactionRoutes(app: App): Promise<void> {
       if (isProblem(transaction)) return transaction;
       // Not from the previous block, which may be pruned unless this is a config block.
       const { number, lastConfig, etagPrefix } = transaction.block.head;
-      const configBlocks = await readConfigBlocksBelow(channel, Math.min(number, lastConfig + 1));
+      const configBlocks = await channel.blockCache.readConfigsBelow(
+        Math.min(number, lastConfig + 1),
+      );
       if (isProblem(configBlocks)) return configBlocks;
       const { channel: name, genesis } = channel.port.chain();
       const source = { channel: name, genesisHash: genesis, blockBytes: transaction.block.bytes };
