@@ -1,4 +1,5 @@
 /** Turns the results of a submission into its response: the status of one transaction, or a list of items. */
+
 import { unknownIndex } from '../../ledger/types.ts';
 import type {
   ItemJson,
@@ -6,26 +7,27 @@ import type {
   TransactionJson,
   TransactionStage,
 } from '../formats/json-types.ts';
-import { type Problem, problem, problems, unknownOutcome } from '../http/errors.ts';
+import { isProblem, type Problem, problem, problems, unknownOutcome } from '../http/errors.ts';
 import { type HttpResponse, jsonResponse, noStore } from '../http/responses.ts';
-import type { CancelSignal, ItemResult, ListResult } from '../port.ts';
+import type { CancelSignal, ItemResult } from '../port.ts';
 import { placeInSummary, placeJson } from './block-head.ts';
 import type { ChannelContext } from './channel-contexts.ts';
+import type { Outcome, Outcomes } from './idempotency.ts';
 import { waitForCertifiedBlocks } from './read-waits.ts';
 
 type AdmittedItem = Extract<ItemResult, { kind: 'admitted' }>;
-type RejectedItem = Extract<ItemResult, { kind: 'rejected' }>;
+
 type SubmitQuery = { readonly wait: TransactionStage; readonly results: 'all' | 'refused' };
 type ChannelRequest = { readonly channel: ChannelContext; readonly getSignal: () => CancelSignal };
 
 /** `basePath`: the path of the channel, with which the links of the response begin. */
 export async function singleResponse(
-  result: ItemResult,
+  result: Outcome,
   request: ChannelRequest,
   basePath: string,
   wait: TransactionStage,
 ): Promise<HttpResponse | Problem> {
-  if (result.kind === 'rejected')
+  if (result.kind !== 'admitted')
     return rejectionProblem(result, request.channel.port.envelopeBytesMax);
   const { id, status, duplicate } = result;
   const block = await describePlace(result, request);
@@ -58,7 +60,7 @@ function httpStatus({ status }: AdmittedItem, wait: TransactionStage): number {
  * `list` has the results of the others, in the same order. `lineNumbers`: by that index, if the body had lines.
  */
 export function listResponse(
-  list: ListResult,
+  list: Outcomes,
   invalidItems: ReadonlyMap<number, Problem>,
   { wait, results }: SubmitQuery,
   lineNumbers?: readonly number[],
@@ -68,13 +70,8 @@ export function listResponse(
   if (results === 'all' || rejectedCount > 0) {
     let listIndex = 0;
     for (let index = 0; index < list.count + invalidItems.size; index++) {
-      const invalid = invalidItems.get(index);
-      if (invalid !== undefined) {
-        items.push(refusedItemJson(index, invalid));
-        continue;
-      }
-      const result = list.item(listIndex++);
-      if (result.kind === 'rejected') items.push(refusedItemJson(index, rejectionProblem(result)));
+      const result = invalidItems.get(index) ?? list.item(listIndex++);
+      if (result.kind !== 'admitted') items.push(refusedItemJson(index, rejectionProblem(result)));
       else if (results === 'all') items.push(admittedItemJson(index, result, wait));
     }
   }
@@ -95,7 +92,9 @@ function admittedItemJson(index: number, result: AdmittedItem, wait: Transaction
   return { index, status: httpStatus(result, wait), id, duplicate, ...block };
 }
 
-function rejectionProblem({ code, detail, id, place }: RejectedItem, limit?: number): Problem {
+function rejectionProblem(result: Exclude<Outcome, AdmittedItem>, limit?: number): Problem {
+  if (isProblem(result)) return result;
+  const { code, detail, id, place } = result;
   const extensions = {
     id,
     ...(code === 'too-large' && { limit }),

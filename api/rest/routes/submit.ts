@@ -6,6 +6,7 @@
 
 import type { FastifyRequest } from 'fastify';
 import { keepConnection } from '../../../base/limits/connection-limit.ts';
+import { ordererNonceOf } from '../../formats/idempotency-keys.ts';
 import { arrayOf, binary, described, text, type ValueOf } from '../../formats/json-schema.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
 import {
@@ -19,7 +20,7 @@ import {
 } from '../../http/media-types.ts';
 import type { HttpResponse } from '../../http/responses.ts';
 import type { Api, App } from '../context.ts';
-import { isRepeated, parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
+import { type Outcomes, parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
 import { waitForCertifiedBlocks } from '../read-waits.ts';
 import { bodyOf, idempotencyKeyHeader, responses } from '../schemas/operations.ts';
 import { enumParameter, query, timeoutParameter } from '../schemas/parameters.ts';
@@ -107,6 +108,10 @@ export async function handleSubmit(
   const form = readSubmitHead(head);
   if (isProblem(form)) return form;
   const { key } = form;
+  const nonceOf =
+    key === undefined
+      ? undefined
+      : (index: number) => ordererNonceOf(api.crypto.sha256, client.name, key, index);
   // A duplicate is compared with the envelope in its block, and the ledger may get that block a moment after
   // its certificate. A request with `timeout=0` cannot wait for it later, so it waits now.
   if (query.timeout === 0) await waitForCertifiedBlocks(channel, getSignal);
@@ -116,30 +121,37 @@ export async function handleSubmit(
     contentType: form.contentType,
     isData: form.isData,
     isRepeated:
-      key === undefined ? undefined : (index) => isRepeated({ api, channel, client }, key, index),
+      nonceOf &&
+      (async (index) => (await channel.port.findSignedForClient(nonceOf(index))) !== undefined),
     itemsMax: api.limits.itemsMax,
     decodingBytesMax: api.limits.decodingBytesMax,
   });
-  if (isProblem(submission)) return submission;
-  return key === undefined
-    ? submit(head, request, submission)
-    : submitOnce(api, head, request, submission, key);
+  return isProblem(submission) ? submission : submit(api, head, request, submission, nonceOf);
 }
 
-/** This function is not `async`, so that it does not keep `list` and the body in memory while the client waits. */
+/**
+ * With `nonceOf`, it submits only the data that no earlier request with this `Idempotency-Key` has submitted. This function
+ * is not `async`, so that it does not keep the list and the body in memory while the client waits.
+ */
 function submit(
+  api: Api,
   { location, query }: SubmitHead,
   { channel, socket, getSignal }: SubmitRequest,
-  { list, isSingle, invalidItems = new Map(), lineNumbers }: Submission,
+  submission: Submission,
+  nonceOf: ((index: number) => Uint8Array) | undefined,
 ): Promise<HttpResponse | Problem> {
+  const { isSingle, invalidItems = new Map(), lineNumbers } = submission;
   const { wait, timeout, results } = query;
-  const submitted = channel.port.submit(list, {
-    wait,
-    timeoutMs: 1000 * timeout,
-    // A list with invalid items is answered item by item, too.
-    needsItems: isSingle || results === 'all' || invalidItems.size > 0,
-    signal: wait === 'admitted' ? undefined : getSignal(),
-  });
+  const timeoutMs = 1000 * timeout;
+  const submitted: Promise<Outcomes | undefined> = nonceOf
+    ? submitWithKey(api, channel, nonceOf, submission, { wait, timeoutMs, signal: getSignal() })
+    : channel.port.submit(submission.list, {
+        wait,
+        timeoutMs,
+        // A list with invalid items is answered item by item, too.
+        needsItems: isSingle || results === 'all' || invalidItems.size > 0,
+        signal: wait === 'admitted' ? undefined : getSignal(),
+      });
   return submitted.then((result) => {
     if (result === undefined)
       return problem('malformed-body', 'The list cannot be split into envelopes.');
@@ -149,22 +161,4 @@ function submit(
       ? singleResponse(result.item(0), { channel, getSignal }, location.basePath, wait)
       : listResponse(result, invalidItems, query, lineNumbers);
   });
-}
-
-/** Submits only the data that no earlier request with this `Idempotency-Key` has submitted. */
-async function submitOnce(
-  api: Api,
-  { location, query }: SubmitHead,
-  request: SubmitRequest,
-  submission: Submission,
-  key: string,
-): Promise<HttpResponse | Problem> {
-  const { channel, client } = request;
-  const { wait, timeout } = query;
-  const options = { wait, timeoutMs: 1000 * timeout, signal: request.getSignal() };
-  const context = { api, channel, client };
-  const { result, refusedItems } = await submitWithKey(context, key, submission, options);
-  if (!submission.isSingle)
-    return listResponse(result, refusedItems, query, submission.lineNumbers);
-  return refusedItems.get(0) ?? singleResponse(result.item(0), request, location.basePath, wait);
 }
