@@ -1,4 +1,4 @@
-/** What handlers and hooks find on the fastify instance, on a route and on a request. */
+/** The options of the server, and what handlers and hooks find on the fastify instance, on a route and on a request. */
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type {
@@ -7,42 +7,59 @@ import type {
   FastifyTypeProvider,
   RouteOptions,
 } from 'fastify';
-import type { LimitFunction } from 'p-limit';
+import pLimit from 'p-limit';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import type { AccessControl } from '../access/access-control.ts';
+import { AccessControl } from '../access/access-control.ts';
 import type { Client, Role } from '../access/roles.ts';
 import type { ValueOf } from '../formats/json-schema.ts';
-import type { BrowserAccess } from '../http/browser-access.ts';
-import type { Limits } from '../http/limits.ts';
-import type { ResponseBufferLimit } from '../http/response-buffers.ts';
+import { BrowserAccess, type BrowserAccessOptions } from '../http/browser-access.ts';
+import type { HttpServerOptions } from '../http/http-server.ts';
+import { defaultLimits, type Limits } from '../http/limits.ts';
+import { ResponseBufferLimit } from '../http/response-buffers.ts';
 import type { HandlerResult, StreamResponse } from '../http/responses.ts';
 import type { CancelSignal, Port } from '../port.ts';
-import type { ChannelContext, ChannelContexts } from './channel-contexts.ts';
+import { type ChannelContext, ChannelContexts } from './channel-contexts.ts';
 import type { ChannelLocation } from './channel-urls.ts';
-import type { RetryAfterScheduler } from './retry-after.ts';
+import { RetryAfterScheduler } from './retry-after.ts';
 
-export type Logger = { error(fields: object, message: string): void };
+export type ServerOptions = Pick<HttpServerOptions, 'getTls' | 'getKeys'> & {
+  readonly crypto: Crypto;
+  /** Receives internal errors only, not rejected requests. */
+  readonly logger?: { error(fields: object, message: string): void };
+  readonly limits?: Partial<Limits>;
+  /** Host names of this orderer, and sites whose pages may use it. */
+  readonly browsers?: BrowserAccessOptions;
+  /** Default: every client has all roles. */
+  readonly access?: AccessControl;
+  /** True while the port is about to close. Responses then end their connections. */
+  readonly isDraining?: () => boolean;
+  /** For a server without a ledger. It gives each route another handler, and keeps its path, schemas and checks. */
+  readonly replaceHandler?: (route: RouteOptions) => void;
+};
 
 /** The state that all requests share. */
-export type Api = {
-  readonly port: Port;
-  readonly crypto: Crypto;
-  readonly limits: Limits;
-  readonly logger: Logger | undefined;
-  readonly access: AccessControl;
-  readonly browsers: BrowserAccess;
-  readonly channels: ChannelContexts;
-  /** Unread responses of all connections. */
-  readonly responseBuffers: ResponseBufferLimit;
-  readonly largeResponses: LimitFunction;
-  /** The streams that are being sent. */
-  readonly streams: Set<StreamResponse>;
-  readonly retryAfter: RetryAfterScheduler;
-  /** True if clients should not keep their connections: a request could meet the closing port. */
-  readonly isClosing: () => boolean;
-  /** For a server without a ledger. It gives each route another handler, and keeps its path, schemas and checks. */
-  readonly replaceHandler: ((route: RouteOptions) => void) | undefined;
-};
+export type Api = Readonly<ReturnType<typeof createApi>>;
+
+export function createApi(port: Port, options: ServerOptions) {
+  const limits: Limits = { ...defaultLimits, ...options.limits };
+  const channels = new ChannelContexts(port, options.crypto.sha256, limits.blockCacheBytesMax);
+  return {
+    ...options,
+    port,
+    limits,
+    access: options.access ?? new AccessControl(),
+    browsers: new BrowserAccess(options.browsers ?? {}),
+    channels,
+    /** Unread responses of all connections. */
+    responseBuffers: new ResponseBufferLimit(limits.unreadResponseBytesMax),
+    largeResponses: pLimit(limits.largeResponsesMax),
+    /** The streams that are being sent. */
+    streams: new Set<StreamResponse>(),
+    retryAfter: new RetryAfterScheduler(),
+    /** True if clients should not keep their connections: a request could meet the closing port. */
+    isClosing: () => channels.isStopping || options.isDraining?.() === true,
+  };
+}
 
 declare module 'fastify' {
   interface FastifyInstance {

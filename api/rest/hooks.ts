@@ -7,7 +7,6 @@ import { checkProposal } from '../access/orderer-clients.ts';
 import { ClientSignal } from '../http/client-signal.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import { forwardedPrefix } from '../http/respond.ts';
-import type { ChannelPort } from '../port.ts';
 import { locateChannel, missingChannelProblem } from './channel-urls.ts';
 import type { App } from './context.ts';
 import { authorise, checkRequest, clientWithoutRoles, negotiate } from './request-checks.ts';
@@ -36,7 +35,7 @@ export function addRequestHooks(app: App): void {
 }
 
 export function addRouteHooks(app: App): void {
-  app.addHook('onRequest', awaitAccess);
+  app.addHook('onRequest', checkAccess);
   app.addHook('onRequest', rejectIf(checkAccept));
   app.addHook('onRequest', rejectIf(checkQuery));
 }
@@ -70,43 +69,36 @@ export function addCurrentHeaders(request: FastifyRequest, reply: FastifyReply):
 }
 
 /** Only the request of a client with a proposal or a pass may have to wait. */
-function awaitAccess(
+function checkAccess(
   request: FastifyRequest,
   reply: FastifyReply,
   done: HookHandlerDoneFunction,
 ): void {
-  const { channels } = request.server.api;
+  const { channels, access } = request.server.api;
+  const { roleFor, role: usualRole = 'reader' } = request.routeOptions.config;
+  const role = roleFor?.(request.params as Record<string, unknown>) ?? usualRole;
   const find = () => channels.find(request.location.name)?.port;
   // The orderers of the first channel may learn that another one is missing.
   const listing = find() ?? channels.find()?.port;
-  // The channel may start during the wait, and then its own config decides.
-  const check = () => checkAccess(request, reply, find(), find() ?? listing) as Error | undefined;
+  const check = (): Error | undefined => {
+    const rateLimitHeaders = {};
+    // The channel may start during the wait, and then its own config decides.
+    const client = authorise(
+      access,
+      role,
+      find(),
+      request.raw,
+      rateLimitHeaders,
+      find() ?? listing,
+    );
+    reply.headers(rateLimitHeaders);
+    if (isProblem(client)) return client as object as Error;
+    request.client = client;
+    return undefined;
+  };
   const checking = checkProposal(request.raw.socket, listing);
   if (checking === undefined) done(check());
   else void checking.then(check, check).then(done, done);
-}
-
-function checkAccess(
-  request: FastifyRequest,
-  reply: FastifyReply,
-  channel: ChannelPort | undefined,
-  listing: ChannelPort | undefined,
-): Problem | undefined {
-  const { access } = request.server.api;
-  const { config } = request.routeOptions;
-  const rateLimitHeaders = {};
-  const client = authorise(
-    access,
-    config.roleFor?.(request.params as Record<string, unknown>) ?? config.role ?? 'reader',
-    channel,
-    request.raw,
-    rateLimitHeaders,
-    listing,
-  );
-  reply.headers(rateLimitHeaders);
-  if (isProblem(client)) return client;
-  request.client = client;
-  return undefined;
 }
 
 function checkAccept(request: FastifyRequest): Problem | undefined {

@@ -27,15 +27,9 @@ export function addReadWaits(app: App): void {
     const querystring = query({ ...waitParameters.properties, ...properties });
     route.schema = { ...route.schema, querystring };
     route.preValidation = async (request: FastifyRequest) => {
-      const isOfNewest = readsNewest?.({
-        ...(request.params as object),
-        ...(request.query as object),
-      });
-      await waitForCertifiedBlocks(request.channel, request.getSignal);
-      await waitForHeldBackBlocks(request);
-      const reason =
-        (await waitForMinHeight(request)) ?? (isOfNewest && (await waitForNewest(request)));
-      if (reason) throw reason;
+      const parameters = { ...(request.params as object), ...(request.query as Waits) };
+      const reason = await waitForBlocks(request, parameters, readsNewest?.(parameters));
+      if (reason !== undefined) throw reason;
     };
     const handler = route.handler as (request: FastifyRequest) => Promise<HandlerResult>;
     route.handler = (request) => {
@@ -58,45 +52,36 @@ export async function waitForCertifiedBlocks(
 /** Deferred signatures arrive one round trip after the demand. After this time a read does without them. */
 const heldBackWaitMs = 100;
 
-/** Another orderer may have told this client that one of these blocks is certified. */
-async function waitForHeldBackBlocks({
-  channel: { port, heightWaiters },
-  getSignal,
-}: FastifyRequest): Promise<void> {
-  const { heldBackHeight = 0, height } = port;
-  if (height < heldBackHeight)
+/** Undefined if the orderer has the blocks that this read needs. */
+async function waitForBlocks(
+  { server, channel, getSignal }: FastifyRequest,
+  { timeout, minHeight: text = '0' }: Waits,
+  isOfNewest = false,
+): Promise<Problem | undefined> {
+  const { port, heightWaiters } = channel;
+  await waitForCertifiedBlocks(channel, getSignal);
+  // Another orderer may have told this client that one of these blocks is certified.
+  const { heldBackHeight = 0 } = port;
+  if (port.height < heldBackHeight)
     await heightWaiters.waitFor(heldBackHeight, heldBackWaitMs, getSignal());
-}
 
-async function waitForMinHeight({
-  server,
-  channel: { port, heightWaiters },
-  query,
-  getSignal,
-}: FastifyRequest): Promise<Problem | undefined> {
-  const { waitersMax } = server.api.limits;
-  const { timeout, minHeight: text = '0' } = query as Waits;
   const minHeight = Number(text);
-  if (port.height >= minHeight) return undefined;
-  if (heightWaiters.count >= waitersMax) {
-    return problem('too-many-waiters', `${waitersMax} requests are waiting.`);
+  if (port.height < minHeight) {
+    const { waitersMax } = server.api.limits;
+    if (heightWaiters.count >= waitersMax)
+      return problem('too-many-waiters', `${waitersMax} requests are waiting.`);
+    const hasTimedOut = !(await heightWaiters.waitFor(minHeight, timeout * 1000, getSignal()));
+    const isConfirmed =
+      hasTimedOut && !port.isCatchingUp && (await confirmNewestBlocks(port, getSignal()));
+    const detail = `The height is ${port.height}, not yet ${formatNumber(minHeight)}.`;
+    if (port.height < minHeight)
+      return problem(isConfirmed ? 'no-such-block' : 'catching-up', detail);
   }
-  if (await heightWaiters.waitFor(minHeight, timeout * 1000, getSignal())) return undefined;
-  const isConfirmed = !port.isCatchingUp && (await confirmNewestBlocks(port, getSignal()));
-  if (port.height >= minHeight) return undefined;
-  const detail = `The height is ${port.height}, not yet ${formatNumber(minHeight)}.`;
-  return problem(isConfirmed ? 'no-such-block' : 'catching-up', detail);
-}
 
-async function waitForNewest({
-  channel: { port },
-  query,
-  getSignal,
-}: FastifyRequest): Promise<Problem | undefined> {
-  const { timeout } = query as Waits;
   const { certifiedHeight = 0 } = port;
   const isCaughtUp = (): boolean => !port.isCatchingUp && port.height >= certifiedHeight;
-  if (isCaughtUp() || (await pollUntil(isCaughtUp, timeout * 1000, getSignal()))) return undefined;
+  if (!isOfNewest || isCaughtUp() || (await pollUntil(isCaughtUp, timeout * 1000, getSignal())))
+    return undefined;
   return problem('catching-up', `This orderer has ${port.height} blocks, and fetches newer ones.`);
 }
 

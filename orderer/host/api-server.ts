@@ -1,7 +1,9 @@
 /** The REST interface of an orderer of either kind, with the host's access control, status and draining. */
+
 import { hostname } from 'node:os';
 import type { Port } from '../../api/port.ts';
-import { buildServer, type ServerOptions } from '../../api/rest/server.ts';
+import type { ServerOptions } from '../../api/rest/context.ts';
+import { buildServer } from '../../api/rest/server.ts';
 import { createRandomIdentity } from '../../client/key-connection.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Log } from '../observability/log.ts';

@@ -1,8 +1,10 @@
 /** A REST server with a fake orderer, access control and, if wanted, TLS. */
+
 import { AccessControl, type AccessPolicy } from '../../api/access/access-control.ts';
 import { type ClientEntry, ClientList, hashToken } from '../../api/access/client-list.ts';
 import { createAddressList } from '../../api/access/rate-limits.ts';
-import { buildServer, type ServerOptions } from '../../api/rest/server.ts';
+import type { ServerOptions } from '../../api/rest/context.ts';
+import { buildServer } from '../../api/rest/server.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FakeOptions, FakePort } from '../support/fake-port.ts';
 

@@ -172,7 +172,7 @@ function createPage(scan: TransactionScan, limit: number, isOver = () => false) 
         length += text.length;
       }
       next = slice.next;
-    } while (next in block.envelopes && !isFull());
+    } while (block.envelopes[next] !== undefined && !isFull());
     return next;
   }
 
@@ -203,7 +203,7 @@ async function fillPage(
       block,
       step > 0 ? (index ?? 0) : Math.min(index ?? count, count - 1),
     );
-    [from, index] = next in block.envelopes ? [from, next] : [from + step, undefined];
+    [from, index] = block.envelopes[next] !== undefined ? [from, next] : [from + step, undefined];
   }
   return { from, index };
 }
