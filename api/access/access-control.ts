@@ -7,6 +7,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { BlockList, Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { keepConnection } from '../../base/limits/connection-limit.ts';
+import { oncePerObject } from '../../base/per-object.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import { type ProvedKey, provedKeyOf } from '../http/key-handshakes.ts';
 import type { ChannelPort } from '../port.ts';
@@ -18,6 +19,7 @@ import { type Client, unrestrictedClient } from './roles.ts';
 /** The setting `api.access`. */
 export type AccessRule =
   | { readonly kind: 'anyone' }
+  /** `isOwner` is called for each request. */
   | { readonly kind: 'owner'; readonly isOwner: (socket: Socket) => boolean }
   | { readonly kind: 'clients'; readonly clients: ClientList };
 
@@ -54,47 +56,27 @@ type PeerCertificate = {
 export class AccessControl {
   readonly #getPolicy: () => AccessPolicy | undefined;
   readonly #counter = new RequestCounter();
-  readonly #deniedCounts = new Map<string, number>(deniedCodes.map((code) => [code, 0]));
-  readonly #isOwner = new WeakMap<Socket, boolean>();
-  readonly #certificates = new WeakMap<Socket, PeerCertificate | undefined>();
+  /** Requests that were rejected for their client, by problem code. */
+  readonly deniedCounts = new Map<string, number>(deniedCodes.map((code) => [code, 0]));
 
   /** Without a policy, every client has all roles and no limit. */
   constructor(getPolicy: () => AccessPolicy | undefined = () => undefined) {
     this.#getPolicy = getPolicy;
   }
 
-  /** Requests that were rejected for their client, by problem code. */
-  get deniedCounts(): ReadonlyMap<string, number> {
-    return this.#deniedCounts;
-  }
-
   /** Counts the problem if it is one of `deniedCounts`. */
   onProblem({ code }: Problem): void {
-    const count = this.#deniedCounts.get(code);
-    if (count !== undefined) this.#deniedCounts.set(code, count + 1);
+    const count = this.deniedCounts.get(code);
+    if (count !== undefined) this.deniedCounts.set(code, count + 1);
   }
 
   /** A problem if the request has invalid credentials, or comes from another user. The orderers of `channel` are clients, too. */
-  identify(request: AccessRequest, channel?: ChannelPort): Client | Problem {
-    return this.#identify(request, this.#getPolicy()?.rule, channel);
-  }
-
-  /**
-   * Like `identify`, but only a connection with credentials is kept. Others give way to new ones, so
-   * that idle clients cannot lock out the probes at the operations port.
-   */
-  identifyAtOperationsPort(request: AccessRequest): Client | Problem {
-    const client = this.#findClient(request, this.#getPolicy()?.rule);
-    if (!isProblem(client) && client.name !== undefined) keepConnection(request.socket);
-    return client;
-  }
-
-  #identify(
+  identify(
     request: AccessRequest,
-    rule: AccessRule | undefined,
     channel: ChannelPort | undefined,
+    policy = this.#getPolicy(),
   ): Client | Problem {
-    const client = this.#findClient(request, rule);
+    const client = findClient(request, policy?.rule);
     const key = provedKeyOf(request.socket);
     const guest = key && channel && findOrdererClient(key, channel);
     // Its connections are not kept, so that a faulty orderer cannot take those of the clients.
@@ -107,11 +89,14 @@ export class AccessControl {
     return client;
   }
 
-  #findClient(request: AccessRequest, rule: AccessRule | undefined): Client | Problem {
-    if (rule === undefined || rule.kind === 'anyone') return unrestrictedClient;
-    return rule.kind === 'owner'
-      ? this.#identifyOwner(request, rule.isOwner)
-      : this.#identifyClient(request, rule.clients);
+  /**
+   * Like `identify`, but only a connection with credentials is kept. Others give way to new ones, so
+   * that idle clients cannot lock out the probes at the operations port.
+   */
+  identifyAtOperationsPort(request: AccessRequest): Client | Problem {
+    const client = findClient(request, this.#getPolicy()?.rule);
+    if (!isProblem(client) && client.name !== undefined) keepConnection(request.socket);
+    return client;
   }
 
   /**
@@ -124,7 +109,7 @@ export class AccessControl {
     channel?: ChannelPort,
   ): Client | Problem {
     const policy = this.#getPolicy();
-    const client = this.#identify(request, policy?.rule, channel);
+    const client = this.identify(request, channel, policy);
     if (policy === undefined) return client;
     const known = isProblem(client) ? undefined : client;
     const limit = known?.requestsPerSecond ?? policy.requestsPerSecond;
@@ -140,45 +125,42 @@ export class AccessControl {
       limit,
     });
   }
+}
 
-  #identifyOwner(
-    { headers, socket }: AccessRequest,
-    isOwner: (socket: Socket) => boolean,
-  ): Client | Problem {
-    if (!this.#isOwner.has(socket)) this.#isOwner.set(socket, isOwner(socket));
-    const isForwarded = hasProxyHeader(headers);
-    if (this.#isOwner.get(socket) === true && !isForwarded) return unrestrictedClient;
-    const source = isForwarded ? 'a proxy' : 'another user';
-    return problem(
-      'foreign-user',
-      `The request comes from ${source}, and \`api.access\` is owner. \`verbatim network access clients\` lets in clients with a token.`,
+function findClient(request: AccessRequest, rule: AccessRule | undefined): Client | Problem {
+  if (rule === undefined || rule.kind === 'anyone') return unrestrictedClient;
+  if (rule.kind === 'clients') return identifyClient(request, rule.clients);
+  const isForwarded = hasProxyHeader(request.headers);
+  if (!isForwarded && rule.isOwner(request.socket)) return unrestrictedClient;
+  const source = isForwarded ? 'a proxy' : 'another user';
+  return problem(
+    'foreign-user',
+    `The request comes from ${source}, and \`api.access\` is owner. \`verbatim network access clients\` lets in clients with a token.`,
+  );
+}
+
+/** A token decides before a certificate: a proxy may have a certificate, and pass tokens on. */
+function identifyClient({ headers, socket }: AccessRequest, clients: ClientList): Client | Problem {
+  // Other schemes are meant for a proxy.
+  const bearer = /^bearer(?: +(.*))?$/is.exec(headers.authorization ?? '');
+  if (bearer !== null) {
+    return (
+      clients.findByToken(bearer[1] ?? '') ??
+      problem('no-credentials', 'The token is unknown, or was removed.', {
+        error: 'invalid_token',
+      })
     );
   }
-
-  /** A token decides before a certificate: a proxy may have a certificate, and pass tokens on. */
-  #identifyClient({ headers, socket }: AccessRequest, clients: ClientList): Client | Problem {
-    // Other schemes are meant for a proxy.
-    const bearer = /^bearer(?: +(.*))?$/is.exec(headers.authorization ?? '');
-    if (bearer !== null) {
-      return (
-        clients.findByToken(bearer[1] ?? '') ??
-        problem('no-credentials', 'The token is unknown, or was removed.', {
-          error: 'invalid_token',
-        })
-      );
-    }
-    const key = provedKeyOf(socket);
-    if (key !== undefined) return identifyKey(key, clients);
-    if (!this.#certificates.has(socket)) this.#certificates.set(socket, readCertificate(socket));
-    const certificate = this.#certificates.get(socket);
-    if (certificate === undefined) return clients.anonymous;
-    const { commonName, fault, expiresAtMs } = certificate;
-    if (commonName === undefined || Date.now() > expiresAtMs) {
-      return problem('no-credentials', `The client certificate ${fault}.`);
-    }
-    const detail = `No client has the common name ${JSON.stringify(commonName)} of this certificate.`;
-    return clients.findByCommonName(commonName) ?? problem('no-credentials', detail);
+  const key = provedKeyOf(socket);
+  if (key !== undefined) return identifyKey(key, clients);
+  const certificate = certificateOf(socket);
+  if (certificate === undefined) return clients.anonymous;
+  const { commonName, fault, expiresAtMs } = certificate;
+  if (commonName === undefined || Date.now() > expiresAtMs) {
+    return problem('no-credentials', `The client certificate ${fault}.`);
   }
+  const detail = `No client has the common name ${JSON.stringify(commonName)} of this certificate.`;
+  return clients.findByCommonName(commonName) ?? problem('no-credentials', detail);
 }
 
 /** An orderer that follows a public chain has a key that nobody lists. */
@@ -193,7 +175,7 @@ function identifyKey({ id }: ProvedKey, clients: ClientList): Client | Problem {
 }
 
 /** Undefined if the client has presented none. */
-function readCertificate(socket: Socket): PeerCertificate | undefined {
+const certificateOf = oncePerObject((socket: Socket): PeerCertificate | undefined => {
   if (!(socket instanceof TLSSocket)) return undefined;
   const { subject, raw, valid_to: validTo } = socket.getPeerCertificate() ?? {};
   if (raw === undefined) return undefined;
@@ -203,4 +185,4 @@ function readCertificate(socket: Socket): PeerCertificate | undefined {
   const commonName: unknown = subject?.CN;
   if (typeof commonName !== 'string') return invalid('must have exactly one common name');
   return { commonName, fault: 'has expired', expiresAtMs: Date.parse(validTo) };
-}
+});

@@ -2,6 +2,7 @@
  * Node's HTTP server with the limits of the REST interface. Requests that Node itself rejects get a
  * problem document, too.
  */
+
 import { randomUUID } from 'node:crypto';
 import {
   createServer,
@@ -13,8 +14,9 @@ import {
 import type { Http2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { createConnectionLimit, isExcessConnection } from '../../base/limits/connection-limit.ts';
+import { oncePerObject } from '../../base/per-object.ts';
 import { type Problem, problem } from './errors.ts';
-import { Http2Sessions } from './http2-sessions.ts';
+import { Http2Sessions, requestEvents, slowRequestProblem } from './http2-sessions.ts';
 import {
   createKeyAcceptor,
   hasUnreadHello,
@@ -26,16 +28,13 @@ import { rawProblemResponse, sendProblem } from './respond.ts';
 import { hostPattern } from './simple-head.ts';
 import { createTlsAcceptor, type TlsCredentials } from './tls-handshakes.ts';
 
-/** Serves a connection, or gives it to Node's server later. */
-export type AcceptConnection = (socket: Socket, serveByNode: (socket: Socket) => void) => void;
-
 export type HttpServerOptions = {
   /** Undefined: plain HTTP. */
   readonly getTls?: (() => TlsCredentials) | undefined;
   /** Undefined: the server accepts no key connections. */
   readonly getKeys?: KeyAcceptorOptions['getKeys'] | undefined;
-  /** Gets each connection of HTTP/1.1 before Node's server does. */
-  readonly accept?: AcceptConnection;
+  /** Gets each connection of HTTP/1.1 first. It serves the connection, or gives it to Node's server later. */
+  readonly accept?: (socket: Socket, serveByNode: (socket: Socket) => void) => void;
 };
 
 const nodeOptionsOf = (limits: Limits) => ({
@@ -56,10 +55,11 @@ const nodeOptionsOf = (limits: Limits) => ({
 export function createHttpServer(
   limits: Limits,
   serve: RequestListener,
-  { getTls, getKeys, accept }: HttpServerOptions = {},
+  { getTls, getKeys, accept }: HttpServerOptions,
 ): Server {
   const server = createServer(nodeOptionsOf(limits));
-  onRequest(server, guard(onePerConnection(serve)));
+  const serveInTurn = guard(onePerConnection(serve));
+  for (const event of requestEvents) server.on(event, serveInTurn);
   // Node's own listener is taken off the server, so that each connection can be sorted first: by key handshake or
   // TLS, then by the version of HTTP, and last by whether `accept` serves it. The rest goes to that listener.
   const [nodeListener] = server.listeners('connection');
@@ -105,27 +105,20 @@ export function createHttpServer(
   return server.on('connection', acceptKeysOr(acceptTls));
 }
 
-function onRequest(server: Server, serve: RequestListener): void {
-  server.on('request', serve);
-  // Node does not send `100 Continue` itself then: body-reader.ts does, once the headers are
-  // accepted.
-  server.on('checkContinue', serve);
-  server.on('checkExpectation', serve);
-}
-
 /** Maximum number of pipelined requests that wait on one connection. */
 const pipelinedRequestsMax = 16;
-
-type Connection = { isServing: boolean; readonly waiting: (() => void)[] };
 
 /**
  * Serves the pipelined requests of a connection one at a time, which bounds the memory they use.
  */
 function onePerConnection(serve: RequestListener): RequestListener {
-  const connections = new WeakMap<Socket, Connection>();
+  const connectionOf = oncePerObject((_: Socket) => ({
+    isServing: false,
+    waiting: [] as (() => void)[],
+  }));
   return (request, response) => {
     const { socket } = request;
-    const connection = connections.get(socket) ?? { isServing: false, waiting: [] };
+    const connection = connectionOf(socket);
     const start = (): void => {
       connection.isServing = true;
       response.on('close', () => {
@@ -134,10 +127,8 @@ function onePerConnection(serve: RequestListener): RequestListener {
       });
       serve(request, response);
     };
-    if (!connection.isServing) {
-      connections.set(socket, connection);
-      start();
-    } else if (connection.waiting.push(start) > pipelinedRequestsMax) socket.destroy();
+    if (!connection.isServing) start();
+    else if (connection.waiting.push(start) > pipelinedRequestsMax) socket.destroy();
   };
 }
 
@@ -197,7 +188,7 @@ export function rejectOnSocket(error: Error & { code?: string }, socket: Socket,
 function problemOf(error: Error & { code?: string }): Problem {
   switch (error.code) {
     case 'ERR_HTTP_REQUEST_TIMEOUT':
-      return problem('slow-request', 'The request was not complete in time.');
+      return slowRequestProblem;
     case 'HPE_HEADER_OVERFLOW':
       return problem('headers-too-large', 'The headers are too large.');
     default:

@@ -33,6 +33,14 @@ const windowBytes = 1 << 20;
 /** A response without progress is cancelled after this time, which is above the longest wait. */
 const stalledTimeoutMs = 300_000;
 
+/**
+ * A server that listens to all of these does not send `100 Continue` itself. `body-reader.ts` does that, once the
+ * headers are accepted.
+ */
+export const requestEvents = ['request', 'checkContinue', 'checkExpectation'];
+
+export const slowRequestProblem = problem('slow-request', 'The request was not complete in time.');
+
 export class Http2Sessions {
   readonly #limits: Limits;
   readonly #serve: RequestListener;
@@ -54,7 +62,7 @@ export class Http2Sessions {
         initialWindowSize: windowBytes,
       },
     });
-    for (const event of ['request', 'checkContinue', 'checkExpectation']) {
+    for (const event of requestEvents) {
       this.#server.on(event, (request, response) => this.#onRequest(request, response));
     }
   }
@@ -97,8 +105,7 @@ export class Http2Sessions {
     const exchange = asHttp1(request, response, connection.socket);
     const onSlowRequest = (): void => {
       if (stream.state.remoteClose === 1) return;
-      const reason = problem('slow-request', 'The request was not complete in time.');
-      if (!response.headersSent) sendProblem(...exchange, reason, {});
+      if (!response.headersSent) sendProblem(...exchange, slowRequestProblem, {});
       stream.close();
     };
     const timer = stream.endAfterHeaders

@@ -2,10 +2,12 @@
  * Accepts key connections (`api/formats/key-certificate.ts`) at the port of the API, whether that has TLS or not. Any key
  * completes the handshake. `api/access/` decides what it may do.
  */
+
 import { constants, X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { attempt } from '../../base/attempt.ts';
+import { oncePerObject } from '../../base/per-object.ts';
 import { type KeyIdentity, keyProtocols, readAttachment } from '../formats/key-certificate.ts';
 import {
   createTlsAcceptor,
@@ -69,7 +71,6 @@ function readProvedKey(socket: TLSSocket): ProvedKey {
 
 export function createKeyAcceptor(options: KeyAcceptorOptions): Accept {
   const { getKeys, getTls, timeoutMs, onConnection, onOther } = options;
-  const acceptors = new WeakMap<object, Accept>();
 
   /** The hello is searched and not parsed: whoever has such a name elsewhere in it could have offered it as well. */
   function selectCertificate(hello: Buffer): KeyIdentity | TlsCredentials | undefined {
@@ -79,14 +80,10 @@ export function createKeyAcceptor(options: KeyAcceptorOptions): Accept {
     return keys.find(({ id }) => hello.includes(keyProtocols.bare + id)) ?? keys[0];
   }
 
-  function acceptorOf(shown: KeyIdentity | TlsCredentials): Accept {
+  const acceptorOf = oncePerObject((shown: KeyIdentity | TlsCredentials): Accept => {
     const credentials = { ...shown, clientCa: undefined, rules };
-    const getCredentials = () => credentials;
-    const accept =
-      acceptors.get(shown) ?? createTlsAcceptor({ getCredentials, timeoutMs, onConnection });
-    acceptors.set(shown, accept);
-    return accept;
-  }
+    return createTlsAcceptor({ getCredentials: () => credentials, timeoutMs, onConnection });
+  });
 
   return (socket) =>
     peekHello(socket, timeoutMs, (hello) => {

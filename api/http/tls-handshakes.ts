@@ -2,14 +2,11 @@
  * Performs the TLS handshake on accepted sockets, for all servers of an orderer. Certificates may
  * change at any time, and apply to the next connection.
  */
+
 import { randomUUID } from 'node:crypto';
 import type { Socket } from 'node:net';
-import {
-  createServer,
-  type TlsOptions as NodeTlsOptions,
-  type Server,
-  type TLSSocket,
-} from 'node:tls';
+import { createServer, type TlsOptions as NodeTlsOptions, type TLSSocket } from 'node:tls';
+import { oncePerObject } from '../../base/per-object.ts';
 import { problem } from './errors.ts';
 import { rawProblemResponse } from './respond.ts';
 
@@ -50,40 +47,36 @@ const plainHttpProblem = problem(
 /** Returns the function that accepts a socket. */
 export function createTlsAcceptor(options: TlsOptions): (socket: Socket) => void {
   const { getCredentials, timeoutMs, onConnection } = options;
-  let current: { readonly credentials: TlsCredentials; readonly server: Server } | undefined;
 
   /** A server that never listens. A new one does not resume the sessions of the previous one. */
-  function getServer(): Server {
-    const credentials = getCredentials();
-    if (current?.credentials === credentials) return current.server;
-    const { certificate: cert, key, clientCa: ca, rules } = credentials;
-    const server = createServer(
-      {
-        cert,
-        key,
-        ...(ca !== undefined && { ca, requestCert: true }),
-        // A client without a valid certificate may have a token, or gets a problem that names the cause.
-        rejectUnauthorized: false,
-        minVersion: 'TLSv1.2',
-        ALPNProtocols: ['h2', 'http/1.1'],
-        handshakeTimeout: timeoutMs,
-        ...rules?.options,
-      },
-      (socket) => {
-        // It would replace the certificate of a client after it was read.
-        socket.disableRenegotiation();
-        socket.allowHalfOpen = true;
-        if (rules?.admit(socket) === false) socket.destroy();
-        else onConnection(socket);
-      },
-    );
-    server.on('tlsClientError', (error: Error & { readonly reason?: string }, socket) => {
-      rules?.onFailure(socket, error.reason ?? error.message);
-      socket.destroy();
-    });
-    current = { credentials, server };
-    return server;
-  }
+  const serverOf = oncePerObject(
+    ({ certificate: cert, key, clientCa: ca, rules }: TlsCredentials) => {
+      const server = createServer(
+        {
+          cert,
+          key,
+          ...(ca !== undefined && { ca, requestCert: true }),
+          // A client without a valid certificate may have a token, or gets a problem that names the cause.
+          rejectUnauthorized: false,
+          minVersion: 'TLSv1.2',
+          ALPNProtocols: ['h2', 'http/1.1'],
+          handshakeTimeout: timeoutMs,
+          ...rules?.options,
+        },
+        (socket) => {
+          // It would replace the certificate of a client after it was read.
+          socket.disableRenegotiation();
+          socket.allowHalfOpen = true;
+          if (rules?.admit(socket) === false) socket.destroy();
+          else onConnection(socket);
+        },
+      );
+      return server.on('tlsClientError', (error: Error & { readonly reason?: string }, socket) => {
+        rules?.onFailure(socket, error.reason ?? error.message);
+        socket.destroy();
+      });
+    },
+  );
 
   return (socket) => {
     const close = (): void => void socket.destroy();
@@ -105,7 +98,7 @@ export function createTlsAcceptor(options: TlsOptions): (socket: Socket) => void
       socket.off('end', close).pause().unshift(chunk);
       // Otherwise a client that leaves during the handshake would be noticed only at the timeout.
       socket.allowHalfOpen = false;
-      getServer().emit('connection', socket);
+      serverOf(getCredentials()).emit('connection', socket);
     });
     // A port that was shared with other orderers has paused it.
     socket.resume();

@@ -1,8 +1,10 @@
 /** The access policy of an orderer's ports. It follows the settings and the file with the clients. */
+
 import type { Socket } from 'node:net';
 import type { AccessPolicy, AccessRule } from '../../api/access/access-control.ts';
 import { ClientList, parseClients } from '../../api/access/client-list.ts';
 import { createAddressList } from '../../api/access/rate-limits.ts';
+import { oncePerObject } from '../../base/per-object.ts';
 import { findPeerUser } from '../../rdma-binding/socket-owner.ts';
 import { LiveFiles } from '../files/live-files.ts';
 import { FileError } from '../files/stored-file.ts';
@@ -42,28 +44,23 @@ export function accessPolicyOf(
     if (last?.api === api && last.list === list) return last.policy;
     if (last !== undefined && last.api.access !== api.access)
       log({ level: 'info', message: `${spell('api.access')} changed`, access: api.access });
-    const policy = createAccessPolicy(api, list);
+    const withoutClients: AccessRule =
+      api.access === 'anyone' ? { kind: 'anyone' } : { kind: 'owner', isOwner };
+    const policy: AccessPolicy = {
+      rule: list === undefined ? withoutClients : { kind: 'clients', clients: list },
+      requestsPerSecond: api.requestsPerSecond,
+      trustedProxies: createAddressList(api.trustedProxies),
+    };
     last = { api, list, policy };
     return policy;
   };
 }
 
-/** `clients`: undefined unless `api.access` is `clients`. */
-function createAccessPolicy(
-  { access, requestsPerSecond, trustedProxies }: HostSettings['api'],
-  clients: ClientList | undefined,
-): AccessPolicy {
-  const withoutClients: AccessRule =
-    access === 'anyone' ? { kind: 'anyone' } : { kind: 'owner', isOwner };
-  const rule: AccessRule = clients === undefined ? withoutClients : { kind: 'clients', clients };
-  return { rule, requestsPerSecond, trustedProxies: createAddressList(trustedProxies) };
-}
-
 /** Root can read the keys of the owner anyway. */
-function isOwner(socket: Socket): boolean {
+const isOwner = oncePerObject((socket: Socket): boolean => {
   const user = findPeerUser(socket);
   return user !== undefined && (user === 0 || user === process.geteuid?.());
-}
+});
 
 function readClients(file: string, spell: Spell): ClientList {
   const remedy = `${spell('api.access')} is "clients", so copy it from the folder of the network, with orderers.token if that exists, or create it with \`verbatim [fabric] network access clients\``;

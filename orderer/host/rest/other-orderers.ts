@@ -2,7 +2,9 @@
  * Where and how a channel of a REST orderer reads the chains of the others: by its key once the chain has addresses or
  * the orderer has an introduction, and otherwise with the token that the orderers share.
  */
+
 import { existsSync } from 'node:fs';
+import { oncePerObject } from '../../../base/per-object.ts';
 import { formatAddress } from '../../../base/text.ts';
 import { createKeyFetch, firstAccepted } from '../../../client/key-connection.ts';
 import { RemoteChain } from '../../../client/remote-chain.ts';
@@ -50,15 +52,15 @@ export function otherOrderers({
     onError: (why) =>
       log({ level: 'error', message: 'introduction not read again, using the previous one', why }),
   });
-  const listedIn = new WeakMap<ChannelConfig, (string | undefined)[]>();
+  const keysListedIn = oncePerObject(({ consenters }: ChannelConfig) =>
+    consenters.map(({ identity }) => publicKeyId(identity)),
+  );
 
   /** A config that lists this orderer is newer than its introduction. */
   function introducedUrls(): Readonly<Record<string, string>> {
-    const [{ introduction, identities }, newest] = [files.get(), config()];
+    const { introduction, identities } = files.get();
     if (introduction === undefined) return {};
-    const listed =
-      listedIn.get(newest) ?? newest.consenters.map(({ identity }) => publicKeyId(identity));
-    listedIn.set(newest, listed);
+    const listed = keysListedIn(config());
     return identities.some(({ id }) => listed.includes(id)) ? {} : introduction.urls;
   }
 
