@@ -48,20 +48,32 @@ export function negotiateMediaType(
   available: readonly string[],
 ): string | undefined {
   if (accept === undefined || accept === '*/*') return available[0];
-  const ranges = accept.toLowerCase().split(',').map(parseRange);
+  const qualityOf = parseQualities(accept);
   let best: string | undefined;
   let bestQuality = 0;
   for (const candidate of available) {
-    const patterns = [candidate, `${candidate.slice(0, candidate.indexOf('/'))}/*`, '*/*'];
-    const matching = patterns.map((name) => ranges.find((range) => range.name === name));
-    const quality = matching.find((range) => range !== undefined)?.quality ?? 0;
+    const quality = qualityOf(candidate, `${candidate.slice(0, candidate.indexOf('/'))}/*`, '*/*');
     if (quality > bestQuality) [best, bestQuality] = [candidate, quality];
   }
   return best;
 }
 
-function parseRange(text: string): { readonly name: string; readonly quality: number } {
-  const [name = '', ...parameters] = text.split(';').map((part) => part.trim());
-  const quality = parameters.find((parameter) => parameter.startsWith('q='));
-  return { name, quality: quality === undefined ? 1 : Number(quality.slice(2)) || 0 };
+/** The smallest encoding that `Accept-Encoding` allows (RFC 9110 §12.5.3). */
+export function selectEncoding(acceptEncoding: string) {
+  const qualityOf = parseQualities(acceptEncoding);
+  return (['br', 'gzip'] as const).find((name) => qualityOf(name, '*') > 0) ?? 'identity';
+}
+
+/** Returns a function that tells the quality of the first of some names that the header lists, or else 0. */
+function parseQualities(header: string): (...names: readonly string[]) => number {
+  const ranges = header
+    .toLowerCase()
+    .split(',')
+    .map((item) => {
+      const [name, ...parameters] = item.split(';').map((part) => part.trim());
+      const quality = parameters.find((parameter) => parameter.startsWith('q='));
+      return { name, quality: quality === undefined ? 1 : Number(quality.slice(2)) || 0 };
+    });
+  return (...names) =>
+    names.flatMap((name) => ranges.find((range) => range.name === name) ?? [])[0]?.quality ?? 0;
 }

@@ -29,9 +29,13 @@ export async function writeStream(
   if (response.req.method !== 'HEAD') {
     let chunk = await chunks.next();
     while (!chunk.done && !response.destroyed && mayRead()) {
-      const inTime =
-        writeAtOnce(response, chunk.value) ||
-        (await waitForDrain(response, slowReaderTimeoutMs, buffers));
+      let inTime = true;
+      if (!writeAtOnce(response, chunk.value)) {
+        // The unread part counts towards the limit of `buffers` until the client has read it.
+        buffers.add(response);
+        inTime = await waitForEvent(response, 'drain', slowReaderTimeoutMs);
+        buffers.remove(response);
+      }
       chunk = await chunks.next(inTime);
     }
   }
@@ -56,18 +60,6 @@ function writeAtOnce(response: ServerResponse, chunk: string | Uint8Array): bool
   const hasRoom = response.write(chunk);
   socket.uncork();
   return hasRoom || (socket.writable && response.writableLength === 0);
-}
-
-/** Counts the unread part of the response towards the limit of `buffers` until the client has read it. */
-async function waitForDrain(
-  response: ServerResponse,
-  ms: number,
-  buffers: ResponseBufferLimit,
-): Promise<boolean> {
-  buffers.add(response);
-  const inTime = await waitForEvent(response, 'drain', ms);
-  buffers.remove(response);
-  return inTime;
 }
 
 /** Resolves to true on the event or when the response closes, and to false after `ms`. */

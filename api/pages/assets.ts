@@ -1,11 +1,11 @@
-/** Reads the scripts and styles that `dashboard/build.mjs` has made, and selects an encoding for a client. */
+/** Reads the scripts and styles that `dashboard/build.mjs` has made. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export type Encoding = 'br' | 'gzip' | 'identity';
-
 /** The same content in each encoding. */
-export type Encoded = { readonly type: string } & Readonly<Record<Encoding, Uint8Array>>;
+export type Encoded = { readonly type: string } & Readonly<
+  Record<'br' | 'gzip' | 'identity', Uint8Array>
+>;
 
 export type Assets = {
   /** By file name, which contains a hash of the content. */
@@ -51,16 +51,4 @@ export function readAssets(folder: string): Assets | undefined {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   }
-}
-
-/** The smallest encoding that `Accept-Encoding` allows (RFC 9110 §12.5.3). */
-export function selectEncoding(acceptEncoding = ''): Encoding {
-  const qualities = new Map(
-    acceptEncoding.split(',').map((item) => {
-      const [name = '', quality = 'q=1'] = item.toLowerCase().split(';');
-      return [name.trim(), Number(quality.trim().slice(2))];
-    }),
-  );
-  const isAllowed = (name: string) => (qualities.get(name) ?? qualities.get('*') ?? 0) > 0;
-  return (['br', 'gzip'] as const).find(isAllowed) ?? 'identity';
 }

@@ -66,13 +66,6 @@ export class ChannelContexts {
   }
 }
 
-/** The waits of one request, one after another. They share a subscription and a timer. */
-type HeightWatch = {
-  /** Resolves to true when the channel has `height` blocks, to false on timeout or abort. */
-  waitFor(height: number): Promise<boolean> | boolean;
-  close(): void;
-};
-
 /** Lets reads with `minHeight`, and streams, wait for the blocks of one channel. */
 export class HeightWaiters {
   /** Number of requests that wait. */
@@ -92,8 +85,8 @@ export class HeightWaiters {
     return hasHeight;
   }
 
-  /** `timeoutMs`: of each wait. */
-  watch(timeoutMs: number, signal: CancelSignal): HeightWatch {
+  /** For a request that waits again and again. Its waits share a subscription and a timer. `timeoutMs`: of each wait. */
+  watch(timeoutMs: number, signal: CancelSignal) {
     let wait: { readonly height: number; resolve(hasHeight: boolean): void } | undefined;
     const settle = (hasHeight: boolean): void => {
       if (wait === undefined) return;
@@ -112,6 +105,7 @@ export class HeightWaiters {
       settle(false);
     };
     signal.addEventListener('abort', close);
+    /** Resolves to true when the channel has `height` blocks, to false on timeout or abort. */
     const waitFor = (height: number): Promise<boolean> | boolean => {
       if (this.#port.height >= height) return true;
       if (signal.aborted) return false;

@@ -208,7 +208,7 @@ async function readData(
   channel: SigningChannel,
   data: Uint8Array,
   { isRepeated }: SubmissionOptions,
-  { index = 0, line, isJson }: { index?: number; line?: number; isJson?: boolean } = {},
+  { index = 0, line, isJson }: { index?: number; line?: number; isJson?: boolean },
 ): Promise<Uint8Array | Problem> {
   const [size, limit] = [data.length, channel.envelopeBytesMax];
   // This comes before signing, which reads the data twice. A repeat gets its first answer, even under a lower limit.

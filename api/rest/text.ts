@@ -16,9 +16,7 @@ export function fromBase64(text: string): Buffer | undefined {
 }
 
 /** RFC 3339 in UTC; null if the time is outside the range of Date. */
-export function formatTime(ms: number): string | null {
-  return Math.abs(ms) <= 8.64e15 ? new Date(ms).toISOString() : null;
-}
+export const formatTime = (ms: number): string | null => new Date(ms).toJSON();
 
 /** A block number or height for a message. Above 2^53 only its order of magnitude is known. */
 export const formatNumber = (value: number): string =>

@@ -1,9 +1,11 @@
 /** Tests what the server sends for the dashboard and the reference page, without a browser. */
+
 import { join } from 'node:path';
 import { brotliDecompressSync, gunzipSync, gzipSync } from 'node:zlib';
 import t from 'tap';
 import { problems } from '../../api/http/errors.ts';
-import { getAssets, readAssets, selectEncoding } from '../../api/pages/assets.ts';
+import { selectEncoding } from '../../api/http/media-types.ts';
+import { getAssets, readAssets } from '../../api/pages/assets.ts';
 import { writeDashboard } from '../../api/pages/html.ts';
 import type { OpenApiDocument } from '../../api/pages/reference/document.ts';
 import { writeReference } from '../../api/pages/reference/page.ts';

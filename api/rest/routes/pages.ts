@@ -7,7 +7,7 @@ import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
 import type { FastifyRequest } from 'fastify';
 import { text } from '../../formats/json-schema.ts';
 import { problem, problems } from '../../http/errors.ts';
-import { htmlType, jsonType, textType } from '../../http/media-types.ts';
+import { htmlType, jsonType, selectEncoding, textType } from '../../http/media-types.ts';
 import {
   type HttpResponse,
   httpResponse,
@@ -18,7 +18,7 @@ import {
   tagOf,
   textResponse,
 } from '../../http/responses.ts';
-import { type Assets, type Encoded, getAssets, selectEncoding } from '../../pages/assets.ts';
+import { type Assets, type Encoded, getAssets } from '../../pages/assets.ts';
 import { securityHeaders, writeDashboard } from '../../pages/html.ts';
 import type { OpenApiDocument } from '../../pages/reference/document.ts';
 import { writeProblem, writeReference } from '../../pages/reference/page.ts';

@@ -1,12 +1,13 @@
 /** Routes that return many blocks in stored form, for clients that copy and verify the chain. */
 
 import { encodeList } from '../../../ledger/envelope.ts';
+import { empty } from '../../../ledger/protobuf.ts';
 import type { BlockNumber } from '../../../ledger/types.ts';
 import { text } from '../../formats/json-schema.ts';
 import { isProblem } from '../../http/errors.ts';
 import { blocksType } from '../../http/media-types.ts';
 import { type HandlerResult, httpResponse, noStore } from '../../http/responses.ts';
-import type { CancelSignal, ChannelPort } from '../../port.ts';
+import type { CancelSignal } from '../../port.ts';
 import { resolveBlock } from '../block-names.ts';
 import { readCursor } from '../chain-stream.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
@@ -99,50 +100,33 @@ export async function storedBlockRoutes(app: App): Promise<void> {
   });
 }
 
+/** Reads the next blocks when the client has received the previous ones, and keeps only those. */
 export async function readStored(
   { port, blockCache }: Pick<ChannelContext, 'port' | 'blockCache'>,
   from: BlockNumber,
   countMax: number,
 ): Promise<HandlerResult> {
-  const parts = storedParts(port, from, countMax);
-  const first = await parts.next();
-  if (!first.done) {
-    const all = prepend([first.value], parts);
-    return { kind: 'parts', type: blocksType, headers: noStore, parts: all };
-  }
-  const firstBlock = await blockCache.read(from);
-  return isProblem(firstBlock)
-    ? firstBlock
-    : httpResponse(blocksType, encodeList([firstBlock.bytes]), noStore);
-}
-
-/** Reads the next blocks when the client has received the previous ones, and keeps only those. */
-async function* storedParts(
-  port: ChannelPort,
-  from: BlockNumber,
-  countMax: number,
-): AsyncGenerator<Uint8Array, void, unknown> {
   let count = 0;
   let bytes = 0;
-  const nextPart = async (): Promise<Uint8Array> => {
+  /** Empty at the end of the response, and before a block that cannot be read. */
+  async function readPart(): Promise<Uint8Array> {
     const bytesMax = Math.min(partBytes, responseBytesMax - bytes);
+    if (count >= countMax || bytesMax <= 0) return empty;
     const blocks = await port.ledger.blocks(from + count, countMax - count, bytesMax);
     const part = encodeList(blocks);
     count += blocks.length;
     bytes += part.length;
     return part;
-  };
-  while (count < countMax && bytes < responseBytesMax) {
-    const part = await nextPart();
-    if (part.length === 0) return;
-    yield part;
   }
-}
-
-/** `first` is emptied: the generator would keep a value until its end. */
-async function* prepend<T>(first: T[], rest: AsyncGenerator<T, void, unknown>) {
-  yield first.pop() as T;
-  yield* rest;
+  let part = await readPart();
+  async function* parts() {
+    for (; part.length > 0; part = await readPart()) yield part;
+  }
+  if (part.length > 0) return { kind: 'parts', type: blocksType, headers: noStore, parts: parts() };
+  const firstBlock = await blockCache.read(from);
+  return isProblem(firstBlock)
+    ? firstBlock
+    : httpResponse(blocksType, encodeList([firstBlock.bytes]), noStore);
 }
 
 const heartbeat = encodeList([new Uint8Array(0)]);

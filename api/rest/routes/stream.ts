@@ -1,6 +1,6 @@
 /** Routes that stream blocks, headers or transactions as server-sent events (`chain-stream.ts`). */
 
-import { text } from '../../formats/json-schema.ts';
+import { described, text } from '../../formats/json-schema.ts';
 import type { HeaderEventJson, HeaderJson } from '../../formats/json-types.ts';
 import type { KnownBlock } from '../../formats/positions.ts';
 import { isProblem } from '../../http/errors.ts';
@@ -10,8 +10,15 @@ import { compactText } from '../../http/responses.ts';
 import type { BlockView, ParsedBlock, TransactionDetail } from '../block-cache.ts';
 import { type EventFormat, openStream } from '../chain-stream.ts';
 import type { App } from '../context.ts';
-import { lastEventIdHeader, responses } from '../schemas/operations.ts';
-import { blockStart, enumParameter, parameter, query, uint64Text } from '../schemas/parameters.ts';
+import { responses } from '../schemas/operations.ts';
+import {
+  blockStart,
+  enumParameter,
+  named,
+  parameter,
+  query,
+  uint64Text,
+} from '../schemas/parameters.ts';
 import type { SchemaName } from '../schemas.ts';
 import { base64 } from '../text.ts';
 import { decodeParameter } from '../transaction-content.ts';
@@ -42,12 +49,19 @@ const statuses = {
   204: 'The client already has the block `until`. An EventSource stops reconnecting',
 };
 
-const producesEvents = (name: string, schema: SchemaName) => ({
-  [eventsType]: {
-    ...text,
-    description: `Events \`${name}\`, whose data is a ${schema}. The last event is \`end\`, or \`resume\` with a ResumeEvent.`,
-  },
-});
+/** The part of the schema that all streams have. */
+const producesEvents = (name: string, schema: SchemaName) => {
+  const description = `Events \`${name}\`, whose data is a ${schema}. The last event is \`end\`, or \`resume\` with a ResumeEvent.`;
+  return {
+    headers: named({
+      'Last-Event-ID': described(
+        text,
+        'The last `id` that the client received. The stream continues after it',
+      ),
+    }),
+    response: responses({ [eventsType]: described(text, description) }, { statuses }),
+  };
+};
 
 const eventText = (id: string, name: string, json: string): string =>
   `id: ${id}\nevent: ${name}\ndata: ${json}\n\n`;
@@ -69,8 +83,7 @@ export async function streamRoutes(app: App): Promise<void> {
       summary:
         'Certified blocks as server-sent events, in order, without gaps; `Last-Event-ID` resumes',
       querystring: query({ ...rangeParameters, transactions: detailParameter }),
-      headers: lastEventIdHeader,
-      response: responses(producesEvents('block', 'Block'), { statuses }),
+      ...producesEvents('block', 'Block'),
     },
     handler: (request) =>
       openStream(request, request.query, blockEvents(request.query.transactions)),
@@ -82,8 +95,7 @@ export async function streamRoutes(app: App): Promise<void> {
       summary:
         'Headers with certificates as server-sent events, and config blocks: for light clients',
       querystring: query(rangeParameters),
-      headers: lastEventIdHeader,
-      response: responses(producesEvents('header', 'HeaderEvent'), { statuses }),
+      ...producesEvents('header', 'HeaderEvent'),
     },
     handler: (request) => openStream(request, request.query, headerEvents),
   });
@@ -99,8 +111,7 @@ export async function streamRoutes(app: App): Promise<void> {
         ...filterParameters,
         decode: decodeParameter,
       }),
-      headers: lastEventIdHeader,
-      response: responses(producesEvents('transaction', 'ListedTransaction'), { statuses }),
+      ...producesEvents('transaction', 'ListedTransaction'),
     },
     handler(request) {
       const { creator, type, decode } = request.query;

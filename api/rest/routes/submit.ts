@@ -22,8 +22,8 @@ import type { HttpResponse } from '../../http/responses.ts';
 import type { Api, App } from '../context.ts';
 import { type Outcomes, parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
 import { waitForCertifiedBlocks } from '../read-waits.ts';
-import { bodyOf, idempotencyKeyHeader, responses } from '../schemas/operations.ts';
-import { enumParameter, query, timeoutParameter } from '../schemas/parameters.ts';
+import { bodyOf, responses } from '../schemas/operations.ts';
+import { enumParameter, named, query, timeoutParameter } from '../schemas/parameters.ts';
 import { schemaRef } from '../schemas.ts';
 import { readSubmission, type Submission } from '../submission.ts';
 import { listResponse, singleResponse } from '../submission-responses.ts';
@@ -45,7 +45,12 @@ export const submitSchema = {
     ),
     results: enumParameter('Items of a list to include in the response', ['all', 'refused'], 'all'),
   }),
-  headers: idempotencyKeyHeader,
+  headers: named({
+    'Idempotency-Key': described(
+      { ...text, minLength: 1, maxLength: 256 },
+      'Makes it safe to repeat data that the orderer signs, and lets `/transactions/by-key` find it',
+    ),
+  }),
   body: bodyOf({
     [jsonType]: {
       description:

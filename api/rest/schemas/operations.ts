@@ -12,7 +12,6 @@ import {
 } from '../../formats/json-schema.ts';
 import { jsonType, octetStreamType, problemType } from '../../http/media-types.ts';
 import { type SchemaName, schemaRef } from '../schemas.ts';
-import { named } from './parameters.ts';
 
 /** Schemas by media type. The first is the default. */
 type Content = Readonly<Record<string, Schema>>;
@@ -26,20 +25,6 @@ const mediaTypes = (content: Content): MediaTypes => ({
 export const bodyOf = (content: Content): Typed<Uint8Array> => mediaTypes(content);
 
 export const binaryBody = bodyOf({ [octetStreamType]: binary });
-
-export const idempotencyKeyHeader = named({
-  'Idempotency-Key': described(
-    { ...text, minLength: 1, maxLength: 256 },
-    'Makes it safe to repeat data that the orderer signs, and lets `/transactions/by-key` find it',
-  ),
-});
-
-export const lastEventIdHeader = named({
-  'Last-Event-ID': described(
-    text,
-    'The last `id` that the client received. The stream continues after it',
-  ),
-});
 
 export const responseHeaders = {
   'Verbatim-Height': described(uint64, 'The number of certified blocks that this orderer serves'),
