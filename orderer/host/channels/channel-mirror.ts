@@ -15,7 +15,7 @@ import type {
 import { confirmNewestBlocks } from '../../../api/waits.ts';
 import type { ChannelApi, ChannelState } from '../../api-adapter/api-adapter.ts';
 import { describeError } from '../../observability/log-output.ts';
-import { bufferToReturn, smallListBytesMax } from './list-buffers.ts';
+import { bufferToReturn } from './list-buffers.ts';
 import { Answerer, type Answers, type Call, type ThreadCalls } from './thread-calls.ts';
 
 /** The methods whose arguments and results are plain data. */
@@ -40,9 +40,6 @@ export type SentListResult = readonly [
   /** The buffer of a large list goes back to the proxy. */
   buffer?: Uint8Array,
 ];
-
-/** A larger list has a message of its own. Smaller ones share a buffer, until all are answered. */
-export const joinedBytesMax = smallListBytesMax;
 
 /** A tuple, like the result, because a message repeats the names of each object's members. */
 export type SubmissionHead = readonly [

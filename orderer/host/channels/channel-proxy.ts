@@ -3,6 +3,7 @@
  * So one HTTP server serves all channels. The cost is a copy of each list and block, and two messages for each
  * request. The small lists of one turn share their messages.
  */
+
 import { deserialize, serialize } from 'node:v8';
 import type { MessagePort } from 'node:worker_threads';
 import type { ChannelPort, ListResult, SubmitOptions } from '../../../api/port.ts';
@@ -14,23 +15,22 @@ import { findSigner } from '../../files/identity.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
 import { queuedBytesMax } from './channel-memory.ts';
-import {
-  joinedBytesMax,
-  type PlainMethods,
-  type SentListResult,
-  type SubmissionHead,
-  type ToMirror,
-  type ToProxy,
+import type {
+  PlainMethods,
+  SentListResult,
+  SubmissionHead,
+  ToMirror,
+  ToProxy,
 } from './channel-mirror.ts';
-import { allocateList, releaseBuffer } from './list-buffers.ts';
-import { Caller } from './thread-calls.ts';
+import { allocateList, releaseBuffer, smallListBytesMax } from './list-buffers.ts';
+import { Caller, type ThreadCalls } from './thread-calls.ts';
 
 /** What the thread of the proxy adds to a channel. */
 export type ProxyOptions = {
   /** The key of this orderer, if it signs for clients. A list may need thousands of signatures. */
   readonly clientKeyFile?: string | undefined;
   readonly log: Log;
-  readonly beforeCall?: () => void;
+  readonly beforeCall: () => void;
 };
 
 export class ChannelProxy implements ChannelPort {
@@ -58,14 +58,14 @@ export class ChannelProxy implements ChannelPort {
     this.#state = state;
     this.#findSigner();
     if (!state.isAdministered) return;
-    this.administration = {
-      admitsNewcomer: this.#forward('admitsNewcomer'),
-      installation: this.#forward('installation'),
-      restart: this.#forward('restart'),
-      takeRestartStep: this.#forward('takeRestartStep'),
-      reportVotedBlocks: this.#forward('reportVotedBlocks'),
-      checkVotedBlocks: this.#forward('checkVotedBlocks'),
-    };
+    this.administration = this.#forwardAll(
+      'admitsNewcomer',
+      'installation',
+      'restart',
+      'takeRestartStep',
+      'reportVotedBlocks',
+      'checkVotedBlocks',
+    );
   }
 
   onMessage(message: ToProxy): void {
@@ -73,9 +73,13 @@ export class ChannelProxy implements ChannelPort {
     else this.#onState({ ...this.#state, ...message.changes });
   }
 
-  /** Calls one of the mirror's functions. */
-  call(name: string, ...args: readonly unknown[]): Promise<unknown> {
-    this.#options.beforeCall?.();
+  /** The functions that call those of the mirror with these names. */
+  callsNamed(names: readonly string[]): ThreadCalls {
+    return Object.fromEntries(names.map((name) => [name, (...args) => this.#call(name, ...args)]));
+  }
+
+  #call(name: string, ...args: readonly unknown[]): Promise<unknown> {
+    this.#options.beforeCall();
     return this.#caller.call(name, args);
   }
 
@@ -108,25 +112,26 @@ export class ChannelProxy implements ChannelPort {
 
   #forward<Name extends keyof PlainMethods>(name: Name): PlainMethods[Name] {
     return async (...args: unknown[]) =>
-      deserialize((await this.call('invoke', name, serialize(args))) as Uint8Array);
+      deserialize((await this.#call('invoke', name, serialize(args))) as Uint8Array);
+  }
+
+  #forwardAll<Name extends keyof PlainMethods>(...names: readonly Name[]) {
+    const methods = Object.fromEntries(names.map((name) => [name, this.#forward(name)]));
+    return methods as Pick<PlainMethods, Name>;
   }
 
   readonly findSignedForClient = this.#forward('findSignedForClient');
   readonly findUnsearchableBlock = this.#forward('findUnsearchableBlock');
   readonly transaction = this.#forward('transaction');
   readonly record = this.#forward('record');
-  readonly ledger = {
-    block: this.#forward('block'),
-    blocks: this.#forward('blocks'),
-    numberOf: this.#forward('numberOf'),
-    findBlockByTime: this.#forward('findBlockByTime'),
-    findBlocksByCreator: this.#forward('findBlocksByCreator'),
-  };
-  readonly transparencyLog = {
-    readCheckpoint: this.#forward('readCheckpoint'),
-    proveEntry: this.#forward('proveEntry'),
-    readTile: this.#forward('readTile'),
-  };
+  readonly ledger = this.#forwardAll(
+    'block',
+    'blocks',
+    'numberOf',
+    'findBlockByTime',
+    'findBlocksByCreator',
+  );
+  readonly transparencyLog = this.#forwardAll('readCheckpoint', 'proveEntry', 'readTile');
   readonly claim = this.#forward('claim');
   readonly configBlocks = this.#forward('configBlocks');
   readonly summaryPiece = this.#forward('summaryPiece');
@@ -178,7 +183,7 @@ export class ChannelProxy implements ChannelPort {
 
   watchNewestBlocks(): () => boolean {
     let hasNewestBlocks = false;
-    this.call('confirmNewestBlocks').then(
+    this.#call('confirmNewestBlocks').then(
       (result) => (hasNewestBlocks = result === true),
       () => {}, // A channel that has stopped cannot rule out newer blocks.
     );
@@ -194,12 +199,13 @@ export class ChannelProxy implements ChannelPort {
     if (this.stopped.aborted) return Promise.reject(this.stopped.reason);
     const { wait, timeoutMs, signal, needsItems = true } = options;
     const { id, result } = this.#expectResult(list.length, signal);
-    if (this.#unsent.bytes + list.length > joinedBytesMax) this.#sendLists();
+    // A large list has a message of its own. Small ones share a buffer, until all are answered.
+    if (this.#unsent.bytes + list.length > smallListBytesMax) this.#sendLists();
     const unsent = this.#unsent;
     unsent.heads.push([id, list.length, wait, signal?.aborted ? 0 : timeoutMs, needsItems]);
     unsent.lists.push(list);
     unsent.bytes += list.length;
-    if (unsent.bytes > joinedBytesMax) this.#sendLists();
+    if (unsent.bytes > smallListBytesMax) this.#sendLists();
     else if (unsent.lists.length === 1) setImmediate(this.#sendLists);
     return result;
   }
@@ -239,7 +245,7 @@ export class ChannelProxy implements ChannelPort {
     if (heads.length === 0) return;
     this.#unsent = { heads: [], lists: [], bytes: 0 };
     const lists = concat(parts, allocateList);
-    this.#options.beforeCall?.();
+    this.#options.beforeCall();
     this.#send({ kind: 'submit', heads, lists }, [lists.buffer as ArrayBuffer]);
   };
 }

@@ -56,9 +56,6 @@ export type RunContext<Setup, Event> = {
   ) => Promise<ApiDependencies & OpenChannel>;
 };
 
-/** Functions that the main thread can call in the thread of a channel. */
-export type ChannelCalls = ThreadCalls;
-
 type OpenedKind<Calls> = {
   readonly dependencies: ApiDependencies;
   readonly calls: Calls;
@@ -67,7 +64,7 @@ type OpenedKind<Calls> = {
 };
 
 /** Opens a channel. Resolves to undefined if the run ends before it is open. */
-export type ChannelKind<Setup, Event, Calls extends ChannelCalls> = (
+export type ChannelKind<Setup, Event, Calls extends ThreadCalls> = (
   context: RunContext<Setup, Event>,
 ) => Promise<OpenedKind<Calls> | undefined>;
 
@@ -111,7 +108,7 @@ export type ChannelRun = {
 /** In this time, the check that has found the damage sends its answer. */
 const reopenDelayMs = 200;
 
-export function runChannel<Setup, Event, Calls extends ChannelCalls>(
+export function runChannel<Setup, Event, Calls extends ThreadCalls>(
   kind: ChannelKind<Setup, Event, Calls>,
   start: RunStart<Setup>,
   onEvent: (event: RunEvent<Event, RunningChannel<Calls, ChannelApi>>) => void,

@@ -1,12 +1,14 @@
 /** A thread that runs channels for the main thread (`channel-threads.ts`). */
+
 import { strict as assert } from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort } from 'node:worker_threads';
 import type { Log, LogEntry } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
 import { ChannelMirror } from './channel-mirror.ts';
-import { type ChannelCalls, type ChannelKind, runChannel } from './channel-run.ts';
-import type { RunRequest, ToMain, ToThread } from './thread-messages.ts';
+import { type ChannelKind, runChannel } from './channel-run.ts';
+import type { RunRequest, ToMain, ToThread } from './channel-threads.ts';
+import type { ThreadCalls } from './thread-calls.ts';
 
 /**
  * Only a few channels open at a time. Otherwise the handshakes of all would wait for each other until
@@ -34,7 +36,7 @@ function serve({ kindUrl, setup, hasDebugLog, port, ...start }: RunRequest): voi
   const write = (entry: LogEntry): void => send({ kind: 'log', entry });
   const debug: Log['debug'] = (message, details) => write({ level: 'debug', message, ...details });
   const log = Object.assign(write, { debug: hasDebugLog ? debug : undefined });
-  const kind: ChannelKind<unknown, unknown, ChannelCalls> = (context) =>
+  const kind: ChannelKind<unknown, unknown, ThreadCalls> = (context) =>
     openInTurn(async () =>
       context.signal.aborted ? undefined : (await import(kindUrl)).openKind(context),
     );

@@ -2,12 +2,14 @@
  * A channel that this orderer has joined, as the main thread sees it. It is opened again after a
  * failure, as a supervisor would start a process again: the new run finds out what is on the disk.
  */
+
 import type { ChannelStatus, ChannelSummary } from '../../../api/port.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
 import { HealthWatch } from './channel-health.ts';
 import { addChannel, removeChannel } from './channel-memory.ts';
-import type { ChannelCalls, ChannelRun, RunEvent, RunningChannel } from './channel-run.ts';
+import type { ChannelRun, RunEvent, RunningChannel } from './channel-run.ts';
+import type { ThreadCalls } from './thread-calls.ts';
 
 export type HostedChannelOptions<Event, Calls> = {
   readonly name: string;
@@ -26,7 +28,7 @@ export type HostedChannelOptions<Event, Calls> = {
 /** The pause before a failed channel is opened again doubles, until a run lasts for the longest. */
 const pauseMs = { first: 1_000, longest: 60_000 };
 
-export class HostedChannel<Event = never, Calls extends ChannelCalls = Record<never, never>> {
+export class HostedChannel<Event = never, Calls extends ThreadCalls = Record<never, never>> {
   readonly name: string;
   readonly health = new HealthWatch();
   status: ChannelStatus = 'inactive';

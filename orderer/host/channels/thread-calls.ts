@@ -5,7 +5,7 @@ import { describeError } from '../../observability/log-output.ts';
 type Port = Pick<MessagePort, 'postMessage'>;
 
 /**
- * Byte arrays are moved instead of copied if they are an argument, a result, or an item of a result:
+ * Functions that another thread can call. Byte arrays are moved instead of copied if they are an argument, a result, or an item of a result:
  * each needs a buffer of its own.
  */
 export type ThreadCalls = Readonly<Record<string, (...args: never[]) => Promise<unknown>>>;
@@ -25,15 +25,15 @@ export type Waiter<Value> = { resolve(value: Value): void; reject(error: Error):
 
 export class Caller {
   readonly #port: Port;
-  readonly #stopped: AbortSignal | undefined;
+  readonly #stopped: AbortSignal;
   readonly #waiters = new Map<number, Waiter<unknown>>();
   #count = 0;
 
   /** All calls reject with the reason of `stopped`, once that has aborted. */
-  constructor(port: Port, stopped?: AbortSignal) {
+  constructor(port: Port, stopped: AbortSignal) {
     this.#port = port;
     this.#stopped = stopped;
-    stopped?.addEventListener('abort', () => {
+    stopped.addEventListener('abort', () => {
       for (const { reject } of this.#waiters.values()) reject(stopped.reason);
       this.#waiters.clear();
     });
@@ -48,7 +48,7 @@ export class Caller {
 
   /** Returns the number of an answer, for a request that the caller sends in another form. */
   expect<Value>(waiter: Waiter<Value>): number {
-    this.#stopped?.throwIfAborted();
+    this.#stopped.throwIfAborted();
     this.#waiters.set(this.#count, waiter);
     return this.#count++;
   }
@@ -67,11 +67,11 @@ export class Caller {
 export class Answerer {
   readonly #port: Port;
   readonly #calls: ThreadCalls;
-  readonly #beforeAnswers: (() => void) | undefined;
+  readonly #beforeAnswers: () => void;
   #answers: Answer[] = [];
   #buffers: ArrayBuffer[] = [];
 
-  constructor(port: Port, calls: ThreadCalls, beforeAnswers?: () => void) {
+  constructor(port: Port, calls: ThreadCalls, beforeAnswers: () => void) {
     this.#port = port;
     this.#calls = calls;
     this.#beforeAnswers = beforeAnswers;
@@ -99,7 +99,7 @@ export class Answerer {
   readonly #send = (): void => {
     const [answers, buffers] = [this.#answers, this.#buffers];
     [this.#answers, this.#buffers] = [[], []];
-    this.#beforeAnswers?.();
+    this.#beforeAnswers();
     this.#port.postMessage({ kind: 'answers', answers } satisfies Answers, buffers);
   };
 }
