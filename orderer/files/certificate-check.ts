@@ -27,7 +27,6 @@ export type CertificateUse = {
   /** The private keys of a server, for this chain and the previous one. With them, a handshake is tried. */
   readonly key?: string;
   readonly previousKey?: string | undefined;
-  readonly nowMs?: number;
 };
 
 /** The first certificate is that of the server or client. */
@@ -89,7 +88,7 @@ function findFaults(chain: Chain, use: CertificateUse, trusted: Chain | undefine
   const path = findPath(chain, trusted ?? []);
   const top = path.at(-1) as X509Certificate;
   const faults: Fault[] = [
-    ...path.flatMap((certificate) => timeFaults(certificate, use.nowMs ?? Date.now())),
+    ...path.flatMap(timeFaults),
     ...usageFaults(path, use),
     ...(use.hosts ?? []).flatMap((host) => hostFaults(chain[0], host)),
     ...constraintFaults(path),
@@ -135,7 +134,8 @@ const isIssuer = (issuer: X509Certificate, certificate: X509Certificate): boolea
 const isSelfSigned = (certificate: X509Certificate): boolean =>
   certificate.subject === certificate.issuer && certificate.verify(certificate.publicKey);
 
-function timeFaults(certificate: X509Certificate, nowMs: number): Fault[] {
+function timeFaults(certificate: X509Certificate): Fault[] {
+  const nowMs = Date.now();
   const [from, to] = [new Date(certificate.validFrom), new Date(certificate.validTo)];
   if (nowMs > to.getTime())
     return [['expired', `${nameOf(certificate)} expired at ${to.toISOString()}`]];
@@ -229,7 +229,7 @@ const wrongIssuer = (certificate: X509Certificate): string =>
 
 /** Clients may reach a server under any of its names, as long as the previous chain is valid. */
 function findLostNames([leaf]: Chain, [previous]: Chain, use: CertificateUse): string | undefined {
-  const hasExpired = Date.parse(previous.validTo) < (use.nowMs ?? Date.now());
+  const hasExpired = Date.parse(previous.validTo) < Date.now();
   if (!use.purposes.includes('server') || hasExpired) return undefined;
   const hadAlternativeNames = previous.subjectAltName !== undefined;
   // A common name need not be that of a host.

@@ -14,15 +14,10 @@ export class Metrics {
   /** Set by a host that keeps histograms of these durations. */
   onDuration: OnDuration | undefined;
   readonly #counters = new Map<string, number>();
-  readonly clockMs: () => number;
+  readonly clockMs = (): number => performance.now();
   readonly statistics = new Statistics();
   /** From each call of the trusted counter to its answer. */
   readonly counterSeconds = new HistogramSeries(counterBoundsSeconds);
-
-  /** The clock must be monotonic. */
-  constructor(clockMs = () => performance.now()) {
-    this.clockMs = clockMs;
-  }
 
   count(name: string, amount = 1): void {
     this.#counters.set(name, this.get(name) + amount);

@@ -21,17 +21,13 @@ const latencyBoundsSeconds = [
 export class Statistics {
   /** Of the transactions that this orderer admitted, so that a sum over all orderers counts each once. */
   readonly histogram = new HistogramSeries(latencyBoundsSeconds);
-  readonly #wallClockMs: () => number;
+
   #samples: Sample[] = [];
   /** The current second, since 1970; undefined before the first call of `advance`. */
   #second: number | undefined;
   #transactions = 0;
   #latencies: BatchLatency[] = [];
   readonly #gauges = { height: 0, view: 0, poolTransactions: 0 };
-
-  constructor(wallClockMs: () => number = Date.now) {
-    this.#wallClockMs = wallClockMs;
-  }
 
   /** Completed seconds, oldest first. */
   get samples(): readonly Sample[] {
@@ -40,7 +36,7 @@ export class Statistics {
 
   /** Mean rate over the current second, as far as it has passed, and the nine before it. */
   get transactionsPerSecond(): number {
-    const now = this.#wallClockMs() / 1000;
+    const now = Date.now() / 1000;
     const first = Math.floor(now) - rateSeconds + 1;
     let count = (this.#second ?? first) >= first ? this.#transactions : 0;
     for (const { timeMs, transactions } of this.#samples.slice(-rateSeconds))
@@ -50,7 +46,7 @@ export class Statistics {
 
   /** Completes the seconds that have passed, then takes the values for the current one. */
   advance(height: number, view: number, poolTransactions: number): void {
-    const now = Math.floor(this.#wallClockMs() / 1000);
+    const now = Math.floor(Date.now() / 1000);
     const current = this.#second ?? now;
     // The clock was set back: the times of the samples must ascend.
     if (now < current) this.#samples = this.#samples.filter(({ timeMs }) => timeMs < now * 1000);

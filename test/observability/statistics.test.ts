@@ -6,7 +6,8 @@ import { Statistics } from '../../orderer/observability/statistics.ts';
 
 t.test('statistics: percentiles count transactions, and prefer own batches', async (t) => {
   let nowMs = 5_000;
-  const statistics = new Statistics(() => nowMs);
+  t.capture(Date, 'now', () => nowMs);
+  const statistics = new Statistics();
   statistics.advance(7, 1, 3);
   statistics.countTransactions(1_100);
   statistics.addLatency({ ms: 90, count: 2, isOwn: true });
@@ -28,7 +29,8 @@ t.test('statistics: percentiles count transactions, and prefer own batches', asy
 
 t.test('statistics: the rate is the mean over ten seconds', async (t) => {
   let nowMs = 5_000;
-  const statistics = new Statistics(() => nowMs);
+  t.capture(Date, 'now', () => nowMs);
+  const statistics = new Statistics();
   const certify = (count: number): void => {
     statistics.advance(1, 0, 0);
     statistics.countTransactions(count);
@@ -47,7 +49,8 @@ t.test('statistics: the rate is the mean over ten seconds', async (t) => {
 
 t.test('statistics: samples are bounded and ascend, also if the clock jumps', async (t) => {
   let nowMs = 0;
-  const statistics = new Statistics(() => nowMs);
+  t.capture(Date, 'now', () => nowMs);
+  const statistics = new Statistics();
   for (nowMs of [0, 10_000, 1e12]) statistics.advance(1, 0, 0);
   t.equal(statistics.samples.length, 600);
   for (nowMs of [1e12 - 10_000, 1e12 - 8_000]) statistics.advance(1, 0, 0);
@@ -58,7 +61,8 @@ t.test('statistics: samples are bounded and ascend, also if the clock jumps', as
 
 t.test('batch timer: an own batch is timed from its first envelope', async (t) => {
   let nowMs = 0;
-  const metrics = new Metrics(() => nowMs);
+  t.capture(performance, 'now', () => nowMs);
+  const metrics = new Metrics();
   const timer = new BatchTimer(0, metrics);
   const batch = { origin: 0, digest: 'a', count: 4 } as Reference;
   for (nowMs of [100, 200]) timer.onAdmitted();

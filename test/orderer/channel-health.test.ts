@@ -1,15 +1,16 @@
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { HealthWatch } from '../../orderer/host/channels/channel-health.ts';
 
 const check = (name: string, pass: boolean) => ({ name, pass, observed: '' });
 
-function watch() {
+function watch(t: Test) {
   const clock = { ms: 0 };
-  return { clock, health: new HealthWatch(() => clock.ms) };
+  t.capture(performance, 'now', () => clock.ms);
+  return { clock, health: new HealthWatch() };
 }
 
 t.test('channel health: a standstill lasts from a failed check until the next block', async (t) => {
-  const { clock, health } = watch();
+  const { clock, health } = watch(t);
   health.onChecks([check('quorum', true), check('agreement', false)]);
   clock.ms = 2_000;
   t.match(health, { standstillMs: 2_000, blockedMs: 0 }, 'a transaction may end a view change');
@@ -26,7 +27,7 @@ t.test('channel health: a standstill lasts from a failed check until the next bl
 t.test(
   'channel health: a thread that is silent, has failed or copies blocks is not ready',
   async (t) => {
-    const { clock, health } = watch();
+    const { clock, health } = watch(t);
     t.match(health.checks, [{ pass: false, observed: 'inactive' }]);
     health.onChecks([check('quorum', true)]);
     clock.ms = 20_000;

@@ -11,9 +11,10 @@ const summaryOf = (pass: boolean): ChannelSummary => ({
 
 t.test('start watch: the time for a channel to get ready begins when it is open', async (t) => {
   let nowMs = 0;
+  t.capture(performance, 'now', () => nowMs);
   let onOpen = (): void => {};
   const opening = new Promise<void>((resolve) => (onOpen = resolve));
-  const isStarting = watchStart([{ channel: { summary: summaryOf(false) }, opening }], () => nowMs);
+  const isStarting = watchStart([{ channel: { summary: summaryOf(false) }, opening }]);
   nowMs = 600_000;
   t.ok(isStarting());
   onOpen();
@@ -26,7 +27,7 @@ t.test('start watch: the time for a channel to get ready begins when it is open'
 
 t.test('start watch: the start is over once each channel has been ready', async (t) => {
   const channel = { summary: summaryOf(true) };
-  const isStarting = watchStart([{ channel, opening: Promise.resolve() }], () => 0);
+  const isStarting = watchStart([{ channel, opening: Promise.resolve() }]);
   t.notOk(isStarting());
   channel.summary = summaryOf(false);
   t.notOk(isStarting());

@@ -22,7 +22,6 @@ const failed = (observed: string, hint: string): Check[] => [
 ];
 
 export class HealthWatch implements ChannelHealth {
-  readonly #now: () => number;
   #checks: readonly Check[] = failed('inactive', 'the channel is being opened');
   /** Undefined while the thread is not expected to report. */
   #reportedAtMs: number | undefined;
@@ -31,10 +30,6 @@ export class HealthWatch implements ChannelHealth {
   /** The same for `orderingChecks`. */
   #blockedSinceMs: number | undefined;
 
-  constructor(now = () => performance.now()) {
-    this.#now = now;
-  }
-
   get checks(): readonly Check[] {
     if (this.#silenceMs < silenceMsMax) return this.#checks;
     const seconds = Math.round(this.#silenceMs / 1000);
@@ -42,21 +37,21 @@ export class HealthWatch implements ChannelHealth {
   }
 
   get standstillMs(): number {
-    if (this.#stillSinceMs !== undefined) return this.#now() - this.#stillSinceMs;
+    if (this.#stillSinceMs !== undefined) return performance.now() - this.#stillSinceMs;
     return this.#silenceMs < silenceMsMax ? 0 : this.#silenceMs;
   }
 
   /** For how long no transaction could have been ordered; 0 if that is possible now. */
   get blockedMs(): number {
-    return this.#blockedSinceMs === undefined ? 0 : this.#now() - this.#blockedSinceMs;
+    return this.#blockedSinceMs === undefined ? 0 : performance.now() - this.#blockedSinceMs;
   }
 
   get #silenceMs(): number {
-    return this.#reportedAtMs === undefined ? 0 : this.#now() - this.#reportedAtMs;
+    return this.#reportedAtMs === undefined ? 0 : performance.now() - this.#reportedAtMs;
   }
 
   onChecks(checks: readonly Check[]): void {
-    const nowMs = this.#now();
+    const nowMs = performance.now();
     const failures = checks.filter(({ pass }) => !pass);
     const isBlocked = failures.some(({ name }) => orderingChecks.includes(name));
     this.#checks = checks;
@@ -67,8 +62,8 @@ export class HealthWatch implements ChannelHealth {
 
   /** A block was added. */
   onBlock(): void {
-    if (this.#stillSinceMs !== undefined) this.#stillSinceMs = this.#now();
-    if (this.#blockedSinceMs !== undefined) this.#blockedSinceMs = this.#now();
+    if (this.#stillSinceMs !== undefined) this.#stillSinceMs = performance.now();
+    if (this.#blockedSinceMs !== undefined) this.#blockedSinceMs = performance.now();
   }
 
   /** Copying a long chain can take hours, and is no standstill. */

@@ -14,17 +14,15 @@ export class ProgressWatch {
   check: Check | undefined;
   readonly #log: Log;
   readonly #onOpening: (check: Check) => void;
-  readonly #now: () => number;
+
   /** The time of the last report, or else of the beginning of the work. */
-  #sinceMs: number | undefined;
+  #sinceMs: number | undefined = performance.now();
   #isOpen = false;
 
   /** `onOpening` gets each report until the channel is open. */
-  constructor(log: Log, onOpening: (check: Check) => void, now = () => performance.now()) {
+  constructor(log: Log, onOpening: (check: Check) => void) {
     this.#log = log;
     this.#onOpening = onOpening;
-    this.#now = now;
-    this.#sinceMs = now();
   }
 
   readonly onProgress: OnProgress = (task, done, total) => {
@@ -32,7 +30,7 @@ export class ProgressWatch {
       if (this.#isOpen) this.check = this.#sinceMs = undefined;
       return;
     }
-    const nowMs = this.#now();
+    const nowMs = performance.now();
     this.#sinceMs ??= nowMs;
     if (nowMs < this.#sinceMs + intervalMs) return;
     this.#sinceMs = nowMs;

@@ -185,20 +185,17 @@ const readyWithinMs = 30_000;
  * Tells whether a channel that the orderer has resumed may still become ready soon. A rolling restart must not
  * stop the next orderer before this one votes in all channels again.
  */
-export function watchStart(
-  resumed: readonly ResumedChannel[],
-  now = () => performance.now(),
-): () => boolean {
+export function watchStart(resumed: readonly ResumedChannel[]): () => boolean {
   let starting = resumed.map(({ channel, opening }) => {
     const start = { channel, untilMs: Number.POSITIVE_INFINITY };
-    void opening.then(() => (start.untilMs = now() + readyWithinMs));
+    void opening.then(() => (start.untilMs = performance.now() + readyWithinMs));
     return start;
   });
   const isOver = ({ status, checks }: ChannelSummary): boolean =>
     passesAll(checks) || status === 'failed' || checks[0]?.name === 'consenter';
   return () => {
     starting = starting.filter(
-      ({ channel, untilMs }) => now() <= untilMs && !isOver(channel.summary),
+      ({ channel, untilMs }) => performance.now() <= untilMs && !isOver(channel.summary),
     );
     return starting.length > 0;
   };

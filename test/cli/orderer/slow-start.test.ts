@@ -66,10 +66,10 @@ t.test('start: /readyz shows the progress while the channel is being opened', as
 
 t.test('progress: an open channel is not ready only while a task takes long', async (t) => {
   let nowMs = 0;
+  t.capture(performance, 'now', () => nowMs);
   const watch = new ProgressWatch(
     () => {},
     () => t.fail('the channel is open'),
-    () => nowMs,
   );
   watch.onOpen();
   const checkAt = (timeMs: number, done: number) => {
