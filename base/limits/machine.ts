@@ -3,7 +3,7 @@
  * ignores a quota of CPU time, and no version counts the limit on memory of an enclosing group. `budget.ts`
  * divides the result.
  */
-import { readFileSync } from 'node:fs';
+import { readFileSync, statfsSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { attempt } from '../attempt.ts';
@@ -96,4 +96,10 @@ function readMemoryLimit(read: ReadFile, group: string): number {
 /** No limit is written as `max` or -1. */
 function parseLimit(text: string): number {
   return Number(text) > 0 ? Number(text) : Number.POSITIVE_INFINITY;
+}
+
+/** Undefined if the disk fails. */
+export function readDiskSpace(folder: string) {
+  const disk = attempt(() => statfsSync(folder));
+  return disk && { freeBytes: disk.bavail * disk.bsize, totalBytes: disk.blocks * disk.bsize };
 }

@@ -15,7 +15,7 @@ import type { SubmitOptions } from '../../api/port.ts';
 import { countExactItems, countItems, encodeList, splitList } from '../../ledger/envelope.ts';
 import { admitRows, checkSignatures, scanList } from './admit-rows.ts';
 import { Answers } from './answers.ts';
-import type { ChainLookup, ChainView } from './chain-lookup.ts';
+import type { ChainView } from './chain-lookup.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
 import { admitPossibleDuplicates, mayBePruned } from './possible-duplicates.ts';
 import { Resubmitter } from './resubmission.ts';
@@ -29,7 +29,7 @@ export class Admission {
   #dependencies: AdmissionDependencies;
   /** The way of all lists that clients submit. */
   readonly queue = new SubmissionQueue((submissions) => this.admit(submissions));
-  readonly #answers: Answers;
+  readonly #answers = new Answers(() => this.#dependencies);
   readonly #incoming = { envelopes: 0, bytes: 0 };
   /** Set between two epochs. */
   #pause: { readonly over: Promise<undefined>; readonly end: () => void } | undefined;
@@ -38,20 +38,11 @@ export class Admission {
       this.submit(list, { wait: 'admitted', timeoutMs: 0 }, pending.searchedHeight),
     () => this.#dependencies.pool.undecidedCount + this.#dependencies.pool.openBatch.count > 0,
   );
-  /** Reads the chain of the current epoch. */
-  readonly #chainView: ChainView;
+  /** The chain of the current epoch, which may change while a client waits. */
+  readonly #getChain = (): ChainView => this.#dependencies.chain;
 
   constructor(dependencies: AdmissionDependencies) {
     this.#dependencies = dependencies;
-    const getChain = (): ChainLookup => this.#dependencies.chain;
-    this.#chainView = {
-      height: () => getChain().height(),
-      mayReportDecided: () => getChain().mayReportDecided(),
-      get recentEnvelopeIds() {
-        return getChain().recentEnvelopeIds;
-      },
-    };
-    this.#answers = new Answers(() => this.#dependencies);
   }
 
   /** Ends the epoch: submissions wait until `resume`. */
@@ -75,7 +66,7 @@ export class Admission {
 
   /** See `ChainView.mayReportDecided`. */
   get mayReportDecided(): boolean {
-    return this.#chainView.mayReportDecided();
+    return this.#getChain().mayReportDecided();
   }
 
   /** True while there is work that depends on ticks. */
@@ -190,7 +181,7 @@ export class Admission {
   #createResult(submissions: readonly Submission[], count: number): SubmissionResult {
     const isAwaited = submissions.some(({ options }) => options.wait === 'certified');
     const envelopeIds = this.#dependencies.rows.envelopeId.slice(0, 32 * count);
-    return new SubmissionResult(envelopeIds, count, isAwaited, this.#chainView);
+    return new SubmissionResult(envelopeIds, count, isAwaited, this.#getChain);
   }
 
   /** Why all envelopes of these submissions are rejected now, if they are. */

@@ -7,8 +7,10 @@
  * admits about as much as is certified in half a second, because a longer queue adds latency and no
  * throughput. So while nothing is ordered, clients are soon rejected.
  */
+
 import type { BulkOperations, Columns, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { encodeList } from '../../ledger/envelope.ts';
+import { readU32 } from '../encoding/bytes.ts';
 import type { Batch, UnsealedBatch } from '../payload/batch.ts';
 import type { BatchBuffer } from '../payload/batch-buffer.ts';
 import { PendingBatch } from './pending-batch.ts';
@@ -216,9 +218,7 @@ export class EnvelopePool {
   }
 
   #lengthOf({ batch }: PendingBatch, row: number): number {
-    if (batch === undefined) return this.#lengths[row] as number;
-    const { buffer, byteOffset, length } = batch.lengths;
-    return new DataView(buffer, byteOffset, length).getUint32(4 * row, true);
+    return batch === undefined ? this.#lengths[row]! : readU32(batch.lengths, 4 * row);
   }
 
   /** All envelopes of a batch, copied into a list as clients submit it. */

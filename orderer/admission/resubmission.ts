@@ -11,6 +11,7 @@
  * The batches then go one at a time, because only the first ones of an origin have a deadline, and a long queue would turn stale.
  */
 import type { RejectionCode } from '../../api/formats/json-types.ts';
+import { toHex } from '../encoding/bytes.ts';
 import type { EnvelopePool } from './envelope-pool.ts';
 import type { PendingBatch } from './pending-batch.ts';
 import type { SubmissionResult } from './submission-result.ts';
@@ -73,22 +74,15 @@ export class Resubmitter {
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
       if (this.isStarving && this.#hasUndecided()) break;
       const result = (await this.#submit(next)) as SubmissionResult;
-      const rejections = rejectionsOf(result);
+      const rejections = new Map(
+        result.rejections().map(([row, { code }]) => [toHex(result.envelopeId(row)), code]),
+      );
       if ([...rejections.values()].some((code) => retryableRejections.includes(code))) break;
       this.#waiting.shift();
       trackProgress(next.pending, result, rejections);
     }
     this.#isResubmitting = false;
   }
-}
-
-function rejectionsOf(result: SubmissionResult): Map<string, RejectionCode> {
-  const rejections = new Map<string, RejectionCode>();
-  for (let row = 0; result.rejectedCount > 0 && row < result.count; row++) {
-    const item = result.item(row);
-    if (item.kind === 'rejected') rejections.set(item.id ?? '', item.code);
-  }
-  return rejections;
 }
 
 /** Advances the old batch when all batches that now hold its envelopes have advanced. */

@@ -61,7 +61,7 @@ export class SubmissionResult {
   /** 32 bytes per row, from row `#firstId` on. The results of joined lists share them. */
   readonly #envelopeIds: Uint8Array;
   #firstId = 0;
-  readonly #chain: ChainView;
+  readonly #getChain: () => ChainView;
   /** By row. Most lists have none. */
   #exceptions: Map<number, Exception> | undefined;
 
@@ -69,12 +69,12 @@ export class SubmissionResult {
     envelopeIds: Uint8Array,
     count: number,
     isCertificateAwaited: boolean,
-    chain: ChainView,
+    getChain: () => ChainView,
   ) {
     this.#envelopeIds = envelopeIds;
     this.count = count;
     this.isCertificateAwaited = isCertificateAwaited;
-    this.#chain = chain;
+    this.#getChain = getChain;
   }
 
   /** A copy of the result for rows [from, to), the list of one client among several. */
@@ -83,7 +83,7 @@ export class SubmissionResult {
       this.#envelopeIds,
       to - from,
       this.isCertificateAwaited,
-      this.#chain,
+      this.#getChain,
     );
     part.#firstId = this.#firstId + from;
     for (const run of this.runs) {
@@ -222,6 +222,7 @@ export class SubmissionResult {
       const place = codesWithPlace.includes(exception.code) ? exception.place : undefined;
       return { ...exception, id: exception.code === 'bad-envelope' ? undefined : id, place };
     }
+    const chain = this.#getChain();
     const duplicate = this.#isDuplicate(row);
     const pending =
       exception?.kind === 'pending'
@@ -230,11 +231,10 @@ export class SubmissionResult {
     let place = exception !== undefined && 'place' in exception ? exception.place : undefined;
     if (pending?.progress !== 'admitted' && exception?.kind !== 'unconfirmed')
       place ??=
-        findPlace(this.#chain.recentEnvelopeIds, this.envelopeId(row)) ??
+        findPlace(chain.recentEnvelopeIds, this.envelopeId(row)) ??
         pending?.findInBlock(this.envelopeId(row));
-    const status =
-      place !== undefined && place.block < this.#chain.height() ? 'certified' : 'decided';
-    if (place === undefined || (status === 'decided' && !this.#chain.mayReportDecided()))
+    const status = place !== undefined && place.block < chain.height() ? 'certified' : 'decided';
+    if (place === undefined || (status === 'decided' && !chain.mayReportDecided()))
       return { kind: 'admitted', id, duplicate, status: 'admitted', place: undefined };
     return status === 'certified' && pending?.block?.number === place.block
       ? { kind: 'admitted', id, duplicate, status, place, block: pending.block }

@@ -3,6 +3,7 @@
  * position in the chain and reads from the ledger, so the service buffers nothing and never waits
  * for a reader.
  */
+import { waitFor } from '../../base/waits.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import type { Store } from '../../ledger/store-interface.ts';
 
@@ -41,17 +42,10 @@ export class DeliverService {
   waitForHeight(height: number, timeoutMs: number): Promise<boolean> {
     // Without a time-out, set no timer: in a simulation it would expire by the real clock.
     if (this.height >= height || timeoutMs === 0) return Promise.resolve(this.height >= height);
-    return new Promise((resolve) => {
-      const finish = (): void => {
-        clearTimeout(timer);
-        unsubscribe();
-        resolve(this.height >= height);
-      };
-      const timer = setTimeout(finish, timeoutMs);
-      const unsubscribe = this.subscribe((newHeight) => {
-        if (newHeight >= height) finish();
-      });
-    });
+    return waitFor(
+      (onEvent) => this.subscribe((newHeight) => newHeight >= height && onEvent()),
+      timeoutMs,
+    );
   }
 
   /** Calls back after new blocks, with the new height. Returns a function that unsubscribes. */

@@ -5,7 +5,7 @@
  * A rejected change of a file leaves the previous content in force. The status reports that, as it
  * does settings without effect, because a line in the log is easily missed.
  */
-import { statfsSync } from 'node:fs';
+
 import type { Server } from 'node:http';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,7 +13,7 @@ import { AccessControl } from '../../api/access/access-control.ts';
 import type { ClientList } from '../../api/access/client-list.ts';
 import type { WarningJson } from '../../api/formats/json-types.ts';
 import type { Check, LocalStatus } from '../../api/port.ts';
-import { attempt } from '../../base/attempt.ts';
+import { readDiskSpace } from '../../base/limits/machine.ts';
 import type { Damage } from '../../ledger/store-interface.ts';
 import { LiveFiles } from '../files/live-files.ts';
 import type { Log } from '../observability/log.ts';
@@ -247,10 +247,4 @@ function fileWarnings({ file: subject, rejection, certificate }: FileStatus): Wa
 
 function settingWarning({ name, why }: IgnoredSetting): WarningJson {
   return { code: 'setting-ignored', subject: name, detail: `The setting ${name} ${why}.` };
-}
-
-/** Undefined if the disk fails. */
-export function readDiskSpace(folder: string): LocalStatus['disk'] {
-  const disk = attempt(() => statfsSync(folder));
-  return disk && { freeBytes: disk.bavail * disk.bsize, totalBytes: disk.blocks * disk.bsize };
 }

@@ -4,10 +4,9 @@
  * orderer (`../rest/channel-kind.ts`) and those of Fabric (`fabric/channels/channel-kind.ts`).
  */
 
-import { statfsSync } from 'node:fs';
 import type { MessagePort } from 'node:worker_threads';
 import type { ChannelPort, Check } from '../../../api/port.ts';
-import { attempt } from '../../../base/attempt.ts';
+import { readDiskSpace } from '../../../base/limits/machine.ts';
 import type { Metric } from '../../../base/metrics/metric.ts';
 import { version } from '../../../base/version.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
@@ -231,7 +230,7 @@ function isOutOfSpace(error: unknown): boolean {
 }
 
 function isFull(folder: string): boolean {
-  const disk = attempt(() => statfsSync(folder));
+  const disk = readDiskSpace(folder);
   // Some network file systems report no size at all.
-  return disk !== undefined && disk.blocks > 0 && disk.bavail * disk.bsize < freeBytesMin;
+  return disk !== undefined && disk.totalBytes > 0 && disk.freeBytes < freeBytesMin;
 }

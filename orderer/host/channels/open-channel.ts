@@ -2,12 +2,13 @@
  * Opens one channel in a folder: its ledger and journal, and the components that order
  * transactions. `reconfiguration/epoch-manager.ts` creates the `Channel` of each epoch.
  */
+
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { diskFolder } from '../../../base/io/disk.ts';
 import { budget } from '../../../base/limits/budget.ts';
+import { sleep } from '../../../base/waits.ts';
 import { CounterClient } from '../../../counter/client.ts';
 import { allocateColumns, type BulkOperations } from '../../../ledger/bulk/bulk.ts';
 import { nativeBulk } from '../../../ledger/bulk/native.ts';
@@ -110,6 +111,7 @@ export async function openChannel(
     },
   });
   onOpened(() => counter.close());
+  const home = diskFolder(settings.home);
   const metrics = new Metrics();
   const onJournalWrite = (ms: number) => metrics.onDuration?.('journalWrite', ms);
   const { store, journal, evidence, incarnation, format, journalReplay, journalState, ...folder } =
@@ -139,7 +141,7 @@ export async function openChannel(
       crypto: fastestCrypto,
       verifyAll: verifySignatures,
       bulk,
-      home: diskFolder(settings.home),
+      home,
       treeHasher: nativeHasher() ?? referenceHasher(fastestCrypto.sha256),
       ...shared,
       store,
@@ -202,8 +204,13 @@ export async function openChannel(
   const { pruneOldest, stop } = startPruning(new Pruner(sources), keepDays, log);
   onOpened(stop);
   const checked = checkedWhileRunning({
-    ...{ epochs, store, journal, evidence, incarnation, format },
-    home: diskFolder(settings.home),
+    epochs,
+    store,
+    journal,
+    evidence,
+    incarnation,
+    format,
+    home,
     genesisFile: settings.genesis ?? join(settings.home, genesisFile),
     reopen: host.reopen,
   });
@@ -246,7 +253,7 @@ function startPruning(pruner: Pruner, keepDays: number, log: Log) {
           if (!signal.aborted) log({ level: 'error', message: 'pruning failed', why });
         },
       );
-      await sleep(pruningIntervalMs, undefined, { signal }).catch(() => {});
+      await sleep(pruningIntervalMs, signal);
     }
   }
 

@@ -104,8 +104,8 @@ export async function openRestChannel(
 export function readGenesisFile(file: string) {
   const bytes = readStoredFile(file, genesisRemedy);
   try {
-    const { genesis, configs } = readAnchor(fastestCrypto, bytes);
-    return { block: genesis.bytes, config: genesis, hash: genesis.hash, anchored: configs };
+    const { genesis, config, configs } = readAnchor(fastestCrypto, bytes);
+    return { block: genesis.bytes, config: genesis, anchorBlock: config.block, anchored: configs };
   } catch (cause) {
     const { message } = cause as Error;
     throw new FileError(`${file} cannot be used (${message}): ${genesisRemedy}, as a binary file`);

@@ -2,15 +2,13 @@
  * The channels of a REST orderer. The first one has the folder of the orderer, and runs in the main
  * thread, so that its requests need no hand-over. Further ones run in the threads of the host.
  */
+
 import { join } from 'node:path';
 import { type ChannelSummary, type Check, type Port, passesAll } from '../../../api/port.ts';
 import { version } from '../../../base/version.ts';
 import type { Fetch } from '../../../client/request.ts';
-import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
-import { readAnchor } from '../../../ledger/verify/anchor.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
 import { checkOrdererKeys } from '../../files/identity.ts';
-import { readStoredFile } from '../../files/stored-file.ts';
 import type { Log } from '../../observability/log.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { SharedPorts } from '../../transport/shared-port.ts';
@@ -20,7 +18,12 @@ import { type RunContext, runChannel } from '../channels/channel-run.ts';
 import { ChannelThreads } from '../channels/channel-threads.ts';
 import { HostedChannel } from '../channels/hosted-channel.ts';
 import type { Host } from '../host.ts';
-import { openRestChannel, type RestCalls, type RestSetup } from './channel-kind.ts';
+import {
+  openRestChannel,
+  type RestCalls,
+  type RestSetup,
+  readGenesisFile,
+} from './channel-kind.ts';
 import { startUpkeep } from './channel-upkeep.ts';
 import { otherOrderers } from './other-orderers.ts';
 import { channelsFolderOf, createParticipation } from './participation.ts';
@@ -137,7 +140,7 @@ export async function openRestChannels(options: RestChannelsOptions) {
     },
     further,
     findFirst: () => (first.running?.port.isCatchingUp === false ? firstRun : undefined),
-    anchorBlock: readAnchor(fastestCrypto, readStoredFile(config.genesis)).config.block,
+    anchorBlock: readGenesisFile(config.genesis).anchorBlock,
   });
   const port: Port = {
     version,

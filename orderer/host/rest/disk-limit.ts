@@ -5,9 +5,10 @@
  * not hold, the status, a metric and the log have the cause. They also say so in advance if the settings of a
  * channel do not fit the limit, because only the administrator can change those.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import type { WarningJson } from '../../../api/formats/json-types.ts';
 import { gauge, type Metric } from '../../../base/metrics/metric.ts';
+import { sleep } from '../../../base/waits.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
 import { fitsShare, headroomOf, type Sizing } from '../../pruning/disk-budget.ts';
@@ -77,7 +78,7 @@ export class DiskLimit {
     const { signal } = this.#stopping;
     while (!signal.aborted) {
       await this.checkSettings();
-      await sleep(settingsCheckIntervalMs, undefined, { signal }).catch(() => {});
+      await sleep(settingsCheckIntervalMs, signal);
     }
   }
 
@@ -89,7 +90,7 @@ export class DiskLimit {
       const isNear = this.#limitBytes - (this.#usedBytes ?? Number.NEGATIVE_INFINITY) < nearBytes;
       const usualMs = this.#usedBytes === before && !isNear ? pauseMs.still : pauseMs.changing;
       const ms = Math.max(usualMs, pauseMs.perMeasuringMs * this.#measuringMs);
-      await sleep(Math.min(ms, pauseMs.max), undefined, { signal }).catch(() => {});
+      await sleep(Math.min(ms, pauseMs.max), signal);
     }
   }
 

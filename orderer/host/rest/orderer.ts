@@ -1,12 +1,14 @@
 /** The composition root of a REST orderer: its files, its channels, and its servers. */
+
 import { join } from 'node:path';
 import { type Port, passesAll } from '../../../api/port.ts';
+import { readDiskSpace } from '../../../base/limits/machine.ts';
 import type { Log } from '../../observability/log.ts';
 import { limitBytesOf, type OrdererConfig } from '../../settings/config.ts';
 import { isLoopback } from '../../settings/host-settings.ts';
 import { findIgnoredSettings } from '../../settings/ignored-settings.ts';
 import { type ApiServerOptions, browserHosts, buildApiServer } from '../api-server.ts';
-import { Host, readDiskSpace } from '../host.ts';
+import { Host } from '../host.ts';
 import { listen } from '../listen.ts';
 import {
   certificateExpiryMetric,
