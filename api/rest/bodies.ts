@@ -19,7 +19,7 @@ import { BodyReader } from './body-reader.ts';
 import type { App } from './context.ts';
 import { rejectIf } from './hooks.ts';
 import { checkBodyType, checkPool } from './request-checks.ts';
-import { bodyTypesOf } from './schemas/operations.ts';
+import { bodyTypesOf } from './route-schemas.ts';
 
 export function addBodyParser(app: App): void {
   const reader = new BodyReader(app.api.limits);

@@ -2,6 +2,7 @@
  * The hooks through which a request passes before its body is read, cheapest first. A hook rejects a
  * request by returning a problem, which fastify passes to the error handler (`replies.ts`).
  */
+
 import type { FastifyReply, FastifyRequest, HookHandlerDoneFunction } from 'fastify';
 import { checkProposal } from '../access/orderer-clients.ts';
 import { ClientSignal } from '../http/client-signal.ts';
@@ -10,7 +11,7 @@ import { forwardedPrefix } from '../http/respond.ts';
 import { locateChannel, missingChannelProblem } from './channel-urls.ts';
 import type { App } from './context.ts';
 import { authorise, checkRequest, clientWithoutRoles, negotiate } from './request-checks.ts';
-import { responseTypesOf } from './schemas/operations.ts';
+import { responseTypesOf } from './route-schemas.ts';
 import { type Validator, validationProblem } from './validation.ts';
 
 type RequestCheck = (request: FastifyRequest, reply: FastifyReply) => Problem | undefined;

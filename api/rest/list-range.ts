@@ -1,9 +1,10 @@
 /** The blocks that a list covers, in either order, and the link to its next page. */
+
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { Problem } from '../http/errors.ts';
 import type { ChannelPort } from '../port.ts';
 import { resolveNewest, resolveStart } from './block-names.ts';
-import { blockEnd, enumParameter, parameter } from './schemas/parameters.ts';
+import { blockEnd, enumParameter, parameter } from './route-schemas.ts';
 
 export type Order = 'asc' | 'desc';
 /** What is added to a block number or an index to get the next one of a list. */

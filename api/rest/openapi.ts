@@ -1,10 +1,10 @@
 /** Lets `@fastify/swagger` make the OpenAPI 3.1 document from the schemas of the routes. */
+
 import type { SwaggerTransform } from '@fastify/swagger';
 import { fastify, type RouteOptions } from 'fastify';
 import type { Schema } from '../formats/json-schema.ts';
 import type { App } from './context.ts';
-import { responseHeaders } from './schemas/operations.ts';
-import { channelParams, named } from './schemas/parameters.ts';
+import { channelParams, named, responseHeaders } from './route-schemas.ts';
 import { schemas } from './schemas.ts';
 import { schemaController } from './validation.ts';
 

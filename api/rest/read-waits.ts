@@ -9,7 +9,7 @@ import type { CancelSignal, ChannelPort } from '../port.ts';
 import { confirmNewestBlocks, denialWaitMs, doubtAbsence } from '../waits.ts';
 import type { ChannelContext } from './channel-contexts.ts';
 import type { App } from './context.ts';
-import { parameter, query, timeoutParameter, uint64Text } from './schemas/parameters.ts';
+import { parameter, query, timeoutParameter, uint64Text } from './route-schemas.ts';
 import { formatNumber } from './text.ts';
 
 const waitParameters = query({

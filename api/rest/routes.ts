@@ -1,4 +1,5 @@
 /** The tree of plugins with all routes. A new route goes into a plugin in `routes/`. */
+
 import type { FastifyRequest } from 'fastify';
 import type { HandlerResult } from '../http/responses.ts';
 import { addBodyParser } from './bodies.ts';
@@ -6,6 +7,7 @@ import type { App } from './context.ts';
 import { addRouteHooks, findChannel, rejectIf } from './hooks.ts';
 import { addReadWaits } from './read-waits.ts';
 import { sendResult } from './replies.ts';
+import { query } from './route-schemas.ts';
 import { administrationRoutes } from './routes/administration.ts';
 import { blockRoutes } from './routes/blocks.ts';
 import { chainRoutes } from './routes/chain.ts';
@@ -18,7 +20,6 @@ import { streamRoutes } from './routes/stream.ts';
 import { submitRoutes } from './routes/submit.ts';
 import { transactionListRoutes } from './routes/transaction-lists.ts';
 import { transactionRoutes } from './routes/transactions.ts';
-import { query } from './schemas/parameters.ts';
 
 export async function allRoutes(app: App): Promise<void> {
   app.addHook('onRoute', (route) => {

@@ -4,6 +4,7 @@
  * the same route (`routes/submit.ts`). If a head fails a check, fastify gets the connection, makes that check
  * again, and responds with the problem.
  */
+
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import { attempt } from '../../base/attempt.ts';
@@ -17,8 +18,8 @@ import { type Responder, SubmissionConnection } from '../http/submission-connect
 import { locateChannel, missingChannelProblem, withoutBaseUrl } from './channel-urls.ts';
 import { failureProblem } from './replies.ts';
 import { authorise, checkBodyType, checkPool, checkRequest, negotiate } from './request-checks.ts';
+import { bodyTypesOf, responseTypesOf } from './route-schemas.ts';
 import { handleSubmit, type SubmitHead, submitSchema } from './routes/submit.ts';
-import { bodyTypesOf, responseTypesOf } from './schemas/operations.ts';
 import { createValidator } from './validation.ts';
 
 /** Each different head is checked once. The heads of a client differ only in the length of the body. */

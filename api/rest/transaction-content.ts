@@ -1,4 +1,5 @@
 /** What the envelope of a transaction says, as JSON: type, creator, time, and its data. */
+
 import { isUtf8 } from 'node:buffer';
 import { describeCreator } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
@@ -6,7 +7,7 @@ import { empty } from '../../ledger/protobuf.ts';
 import { type EnvelopeContent, readContent } from '../formats/envelope-content.ts';
 import type { ParsedBlock } from './block-cache.ts';
 import { checkJsonData } from './json-data.ts';
-import { enumParameter } from './schemas/parameters.ts';
+import { enumParameter } from './route-schemas.ts';
 import { base64, toBuffer } from './text.ts';
 
 export type Decoding = 'base64' | 'text' | 'json';

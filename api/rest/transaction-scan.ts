@@ -16,7 +16,7 @@ import type { ChannelPort } from '../port.ts';
 import type { ParsedBlock } from './block-cache.ts';
 import { placeIn } from './block-head.ts';
 import type { Step } from './list-range.ts';
-import { enumParameter, parameter } from './schemas/parameters.ts';
+import { enumParameter, parameter } from './route-schemas.ts';
 import { hex } from './text.ts';
 import { contentAt, type Decoding, decodeData, withData } from './transaction-content.ts';
 

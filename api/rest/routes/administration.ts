@@ -10,8 +10,14 @@ import { jsonResponse, noStore } from '../../http/responses.ts';
 import { type Administration, ChannelStoppedError } from '../../port.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
-import { binaryBody, bodyOf, returns } from '../schemas/operations.ts';
-import { integerParameter, parameter, query } from '../schemas/parameters.ts';
+import {
+  binaryBody,
+  bodyOf,
+  integerParameter,
+  parameter,
+  query,
+  returns,
+} from '../route-schemas.ts';
 import type { JsonOf } from '../schemas.ts';
 
 /** Throws the problem for a channel of Fabric. */

@@ -26,7 +26,6 @@ import {
   stepOf,
 } from '../list-range.ts';
 import { atEndOfChain, unconfirmedProblem } from '../read-waits.ts';
-import { returns, returnsPage } from '../schemas/operations.ts';
 import {
   blockParams,
   blockStart,
@@ -34,7 +33,9 @@ import {
   integerParameter,
   parameter,
   query,
-} from '../schemas/parameters.ts';
+  returns,
+  returnsPage,
+} from '../route-schemas.ts';
 
 export const detailParameter = enumParameter(
   'Include the ids of the transactions, ids and envelopes, or neither',

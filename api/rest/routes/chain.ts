@@ -9,8 +9,7 @@ import { isProblem, problem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import { httpResponse, jsonResponse, noCache, noStore } from '../../http/responses.ts';
 import type { App } from '../context.ts';
-import { responses, returns } from '../schemas/operations.ts';
-import { integerParameter, parameter, query } from '../schemas/parameters.ts';
+import { integerParameter, parameter, query, responses, returns } from '../route-schemas.ts';
 import { schemaRef } from '../schemas.ts';
 import { formatTime } from '../text.ts';
 

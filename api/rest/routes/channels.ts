@@ -12,8 +12,15 @@ import {
 } from '../../port.ts';
 import type { ChannelLocation } from '../channel-urls.ts';
 import type { App } from '../context.ts';
-import { binaryBody, contentOf, responses, returns } from '../schemas/operations.ts';
-import { channelParams, parameter, query } from '../schemas/parameters.ts';
+import {
+  binaryBody,
+  channelParams,
+  contentOf,
+  parameter,
+  query,
+  responses,
+  returns,
+} from '../route-schemas.ts';
 
 const notAdministered = problem(
   'not-found',

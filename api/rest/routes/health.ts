@@ -4,7 +4,7 @@ import type { CheckJson, HealthJson } from '../../formats/json-types.ts';
 import { type HttpResponse, jsonResponse, noStore } from '../../http/responses.ts';
 import { checkJoined } from '../channel-urls.ts';
 import type { App } from '../context.ts';
-import { contentOf, responses, returns } from '../schemas/operations.ts';
+import { contentOf, responses, returns } from '../route-schemas.ts';
 
 export async function healthRoutes(app: App): Promise<void> {
   app.get('/livez', {

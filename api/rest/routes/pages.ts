@@ -24,8 +24,7 @@ import type { OpenApiDocument } from '../../pages/reference/document.ts';
 import { writeProblem, writeReference } from '../../pages/reference/page.ts';
 import { checkJoined } from '../channel-urls.ts';
 import type { App } from '../context.ts';
-import { responses, returns } from '../schemas/operations.ts';
-import { named } from '../schemas/parameters.ts';
+import { named, responses, returns } from '../route-schemas.ts';
 import type { JsonOf } from '../schemas.ts';
 
 const pageType = `${htmlType}; charset=utf-8`;

@@ -21,8 +21,7 @@ import { confirmNewestBlocks } from '../../waits.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
 import { unconfirmedProblem } from '../read-waits.ts';
-import { returns } from '../schemas/operations.ts';
-import { enumParameter, named, parameter, query, uint64Text } from '../schemas/parameters.ts';
+import { enumParameter, named, parameter, query, returns, uint64Text } from '../route-schemas.ts';
 import { hex } from '../text.ts';
 import { findCertified, idParams } from './transactions.ts';
 

@@ -15,14 +15,14 @@ import type { App } from '../context.ts';
 import { beginsWithNewest } from '../list-range.ts';
 import { checkKnownBlock } from '../position-check.ts';
 import { unconfirmedProblem } from '../read-waits.ts';
-import { returns } from '../schemas/operations.ts';
 import {
   blockStart,
   integerParameter,
   parameter,
   query,
+  returns,
   uint64Text,
-} from '../schemas/parameters.ts';
+} from '../route-schemas.ts';
 
 /** A response ends with the block that reaches this size. */
 const responseBytesMax = 4 << 20;

@@ -10,15 +10,15 @@ import { compactText } from '../../http/responses.ts';
 import type { BlockView, ParsedBlock, TransactionDetail } from '../block-cache.ts';
 import { type EventFormat, openStream } from '../chain-stream.ts';
 import type { App } from '../context.ts';
-import { responses } from '../schemas/operations.ts';
 import {
   blockStart,
   enumParameter,
   named,
   parameter,
   query,
+  responses,
   uint64Text,
-} from '../schemas/parameters.ts';
+} from '../route-schemas.ts';
 import type { SchemaName } from '../schemas.ts';
 import { base64 } from '../text.ts';
 import { decodeParameter } from '../transaction-content.ts';

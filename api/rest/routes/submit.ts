@@ -22,8 +22,14 @@ import type { HttpResponse } from '../../http/responses.ts';
 import type { Api, App } from '../context.ts';
 import { type Outcomes, parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
 import { waitForCertifiedBlocks } from '../read-waits.ts';
-import { bodyOf, responses } from '../schemas/operations.ts';
-import { enumParameter, named, query, timeoutParameter } from '../schemas/parameters.ts';
+import {
+  bodyOf,
+  enumParameter,
+  named,
+  query,
+  responses,
+  timeoutParameter,
+} from '../route-schemas.ts';
 import { schemaRef } from '../schemas.ts';
 import { readSubmission, type Submission } from '../submission.ts';
 import { listResponse, singleResponse } from '../submission-responses.ts';

@@ -19,14 +19,14 @@ import {
   stepOf,
 } from '../list-range.ts';
 import { atEndOfChain, unconfirmedProblem } from '../read-waits.ts';
-import { returnsPage } from '../schemas/operations.ts';
 import {
   blockParams,
   blockStart,
   integerParameter,
   parameter,
   query,
-} from '../schemas/parameters.ts';
+  returnsPage,
+} from '../route-schemas.ts';
 import { decodeParameter } from '../transaction-content.ts';
 import { filterParameters, TransactionScan } from '../transaction-scan.ts';
 import { blockHeaders } from './blocks.ts';

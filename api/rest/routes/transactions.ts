@@ -29,8 +29,7 @@ import type { ParsedBlock } from '../block-cache.ts';
 import { placeIn, placeJson } from '../block-head.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
-import { returns } from '../schemas/operations.ts';
-import { integerParameter, named, parameter, query } from '../schemas/parameters.ts';
+import { integerParameter, named, parameter, query, returns } from '../route-schemas.ts';
 import { hex } from '../text.ts';
 import {
   contentAt,

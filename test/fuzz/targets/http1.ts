@@ -1,4 +1,5 @@
 /** HTTP/1.1: the fast path for submissions, and the readers of headers, queries and forms. */
+
 import { strict as assert } from 'node:assert';
 import { BlockList, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
@@ -12,7 +13,7 @@ import { ResponseBufferLimit } from '../../../api/http/response-buffers.ts';
 import { parseSimpleHead } from '../../../api/http/simple-head.ts';
 import { SubmissionConnection } from '../../../api/http/submission-connection.ts';
 import { locateChannel, withoutBaseUrl } from '../../../api/rest/channel-urls.ts';
-import { blockStart, integerParameter, query } from '../../../api/rest/schemas/parameters.ts';
+import { blockStart, integerParameter, query } from '../../../api/rest/route-schemas.ts';
 import { createValidator } from '../../../api/rest/validation.ts';
 import { readForm } from '../../../fabric/participation/multipart.ts';
 import { anyCount, inPieces, repeated } from '../../support/fuzz-inputs.ts';
