@@ -25,7 +25,7 @@ function scopeOf(address: string): string | undefined {
   return Object.entries(subnets).find(([, all]) => all.some(isIn))?.[0];
 }
 
-export type ResolveName = (name: string) => Promise<readonly LookupAddress[]>;
+type ResolveName = (name: string) => Promise<readonly LookupAddress[]>;
 
 export const refusedAddressCode = 'ADDRESS_REFUSED';
 

@@ -19,7 +19,7 @@ export type Responder = {
   readonly respond: (socket: Socket, body: Uint8Array, signal: ClientSignal) => Promise<string>;
 };
 
-export type ConnectionOptions = {
+type ConnectionOptions = {
   readonly limits: Pick<Limits, 'headersTimeoutMs' | 'keepAliveTimeoutMs'>;
   readonly responseBuffers: ResponseBufferLimit;
   /** The memory that incomplete requests may still take. All connections share it. */

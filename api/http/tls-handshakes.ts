@@ -29,7 +29,7 @@ export type TlsRules = {
   readonly onFailure: (socket: Socket, why: string) => void;
 };
 
-export type TlsOptions = {
+type TlsOptions = {
   /** Returns the same object until the credentials change. */
   readonly getCredentials: () => TlsCredentials;
   readonly timeoutMs: number;

@@ -7,7 +7,7 @@ import type { Assets } from './assets.ts';
 import { frame, logoPath } from './layout.ts';
 import { type Child, element, flatten, h, link, type Markup, prose } from './markup.ts';
 
-export type Page = {
+type Page = {
   readonly title: string;
   /** The URL of the dashboard, relative to this page; empty on the dashboard itself. */
   readonly root: string;

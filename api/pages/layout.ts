@@ -3,7 +3,7 @@ import { type Attributes, type Child, element, h, link, type Markup } from './ma
 
 export type Section = 'overview' | 'orderers' | 'reference';
 
-export type Frame = {
+type Frame = {
   /** The URL of the dashboard, relative to the page; empty on the dashboard itself. */
   readonly root: string;
   readonly section?: Section | undefined;

@@ -5,7 +5,7 @@
 import { markHiddenCharacters } from '../../base/hidden-characters.ts';
 
 /** Only browsers call these. Each one declares the type of its event. */
-export type Listener = (event: never) => void;
+type Listener = (event: never) => void;
 
 /** An attribute that is `false` or `undefined` is absent. Names with `on` are listeners. */
 export type Attributes = Readonly<Record<string, string | number | boolean | undefined | Listener>>;

@@ -24,7 +24,7 @@ import type { ChannelContext } from './channel-contexts.ts';
 import { checkKnownBlock } from './position-check.ts';
 
 /** `index`: of the first transaction in block `from`. `until`: the last block. */
-export type StreamRange = {
+type StreamRange = {
   readonly from: BlockNumber | 'latest';
   readonly index: number;
   readonly until: BlockNumber | undefined;
@@ -46,7 +46,7 @@ export type StreamQuery = {
 export type PositionOf = (block: KnownBlock, index?: number) => string;
 
 /** `next`: the index at which the block continues; absent if the chunk completes it. */
-export type Events = { readonly chunk: string | Uint8Array; readonly next?: number };
+type Events = { readonly chunk: string | Uint8Array; readonly next?: number };
 
 /** What a stream reads of each block, and what it sends of that. */
 export type EventFormat<Read extends object> = {
@@ -61,12 +61,7 @@ export type EventFormat<Read extends object> = {
 
 /** A position replaces the start of the range. */
 export async function openStream<Read extends object>(
-  {
-    server,
-    channel,
-    headers,
-    getSignal,
-  }: Pick<FastifyRequest, 'server' | 'channel' | 'headers' | 'getSignal'>,
+  { server, channel, headers, getSignal }: FastifyRequest,
   query: StreamQuery,
   format: EventFormat<Read>,
 ): Promise<HandlerResult> {

@@ -13,7 +13,7 @@ export function checkJsonData(data: Uint8Array): JsonData {
 }
 
 /** `number`: from 1, as an editor counts. */
-export type Line = { readonly number: number; readonly data: Uint8Array };
+type Line = { readonly number: number; readonly data: Uint8Array };
 
 const [tab, lineFeed, carriageReturn, space] = [0x09, 0x0a, 0x0d, 0x20];
 

@@ -19,7 +19,7 @@ import {
 import { jsonType, octetStreamType, problemType } from '../http/media-types.ts';
 import { type SchemaName, schemaRef } from './schemas.ts';
 
-export type Parameters<M extends Members> = Typed<ValuesOf<M>> & { readonly properties: M };
+type Parameters<M extends Members> = Typed<ValuesOf<M>> & { readonly properties: M };
 
 /** The parameters of a query. Others are rejected, so that a typo is never ignored. */
 export function query<M extends Members>(properties: M): Parameters<M> {

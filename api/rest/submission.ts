@@ -33,7 +33,7 @@ export type Submission = {
 
 type SigningChannel = Pick<ChannelPort, 'envelopeBytesMax' | 'signForClient'>;
 
-export type SubmissionOptions = {
+type SubmissionOptions = {
   readonly client: Client;
   readonly contentType: string;
   /** True if the whole body is data that this orderer wraps and signs, false if it has envelopes or items. */

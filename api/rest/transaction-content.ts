@@ -24,7 +24,7 @@ export const contentAt = (
 ): EnvelopeContent =>
   readContent(block.envelopes[index] ?? empty, (creator) => describeCreator(sha256, creator));
 
-export type DecodedData =
+type DecodedData =
   /** `json`: the text of one JSON value, in one line. */
   | { readonly kind: 'decoded'; readonly json: string }
   | { readonly kind: 'undecodable'; readonly why: string };

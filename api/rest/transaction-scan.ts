@@ -40,10 +40,10 @@ export type ScanOptions = {
 };
 
 /** `text`: its JSON. */
-export type Match = { readonly index: number; readonly text: string };
+type Match = { readonly index: number; readonly text: string };
 
 /** `next`: the index of the next transaction to examine, which may lie outside the block. */
-export type Slice = { readonly matches: readonly Match[]; readonly next: number };
+type Slice = { readonly matches: readonly Match[]; readonly next: number };
 
 /** Costs are in bytes of data. Parsing the headers of an envelope costs as much as this number. */
 const envelopeCost = 512;

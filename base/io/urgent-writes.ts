@@ -16,7 +16,7 @@ import { getSystemErrorMap } from 'node:util';
 import { nativeWriteThread, type WriteThread } from '../../native/system.ts';
 
 /** Monotonic times in ms. */
-export type LoopClock = {
+type LoopClock = {
   now(): number;
   /** Total time for which the event loop had nothing to do. */
   idle(): number;

@@ -10,7 +10,7 @@ import { descriptorsForClients } from './descriptors.ts';
 import { EvictionOrder } from './eviction-order.ts';
 import { networkOf } from './network-of.ts';
 
-export type ConnectionLimitOptions = {
+type ConnectionLimitOptions = {
   /** Connections of this server. */
   readonly countMax: number;
   /** Called before an anonymous connection is closed to make room. */

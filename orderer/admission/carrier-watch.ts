@@ -21,7 +21,7 @@ import type { Services } from '../services/services.ts';
 import { type ChainLookup, findConflicts, findPlace } from './chain-lookup.ts';
 
 /** Which orderers count as carriers: those ranked before this one, or all others. */
-export type Carriers = 'earlier' | 'all';
+type Carriers = 'earlier' | 'all';
 
 type Dependencies = Pick<Services, 'scanner' | 'rows' | 'transport' | 'metrics'> & {
   readonly consensus: ConsensusStatus;

@@ -24,7 +24,7 @@ const queuedBatchesMinOfLinks = 2;
 /** A batch that takes longer from sealing to its certificate lowers the limit. */
 const queueDelayMsMax = 500;
 
-export type PoolLimits = {
+type PoolLimits = {
   readonly batchEnvelopesMax: number;
   readonly batchBytesMax: number;
   /** Only a batch of a single envelope exceeds this. Default: `batchBytesMax`. */

@@ -17,14 +17,14 @@ import type { Reference, ReplicaId, Sequence } from '../consensus/types.ts';
 import type { Services } from '../services/services.ts';
 import { largeBatchEnvelopes } from './envelope-pool.ts';
 
-export type GatheringPort = {
+type GatheringPort = {
   /** The open batch waits no longer. */
   onBatchDue(): void;
   /** The primary is to wait no longer. */
   onProposalDue(): void;
 };
 
-export type GatheringOptions = { readonly self: ReplicaId; readonly gatheringMsMax?: number };
+type GatheringOptions = { readonly self: ReplicaId; readonly gatheringMsMax?: number };
 
 type AssembledSequence = {
   /** The batches that took effect in it. */

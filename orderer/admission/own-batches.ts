@@ -14,7 +14,7 @@ import type { PendingBatch } from './pending-batch.ts';
 import type { Resubmission } from './resubmission.ts';
 import { type SealInputs, shouldSeal } from './seal-rule.ts';
 
-export type OwnBatchesOptions = {
+type OwnBatchesOptions = {
   readonly self: ReplicaId;
   readonly incarnation: number;
   readonly batchEnvelopesMax: number;
@@ -25,7 +25,7 @@ export type OwnBatchesOptions = {
   readonly isBatchHeld?: ((batch: PendingBatch, undecidedCount: number) => boolean) | undefined;
 };
 
-export interface OwnBatchesPort {
+interface OwnBatchesPort {
   /** The highest number of this incarnation that has taken effect. */
   highestEffectiveNumber(): number;
   /** True while a published batch waits for its signature, or for the links. */

@@ -10,7 +10,7 @@ import { toHex } from '../encoding/bytes.ts';
 import { type ChainView, findPlace } from './chain-lookup.ts';
 import type { PendingBatch } from './pending-batch.ts';
 
-export type EnvelopeResult =
+type EnvelopeResult =
   | Extract<ItemResult, { kind: 'admitted' }>
   | {
       readonly kind: 'rejected';

@@ -7,7 +7,7 @@
  * does not grow with the number of readers.
  */
 
-export type FreshClaimsOptions = {
+type FreshClaimsOptions = {
   readonly sourceCount: number;
   /** A question without an answer is asked again after this time, if a reader still waits. */
   readonly repeatMs: number;

@@ -35,7 +35,7 @@ export interface ReadIndexChannel {
   heightAt(sequence: Sequence): number;
 }
 
-export type ReadIndexDependencies = {
+type ReadIndexDependencies = {
   readonly store: Pick<Store, 'height'>;
   readonly clock: () => number;
   /** Makes a peer send its status at once. */

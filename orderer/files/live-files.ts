@@ -12,7 +12,7 @@ export const liveFilesAgeMaxMs = 2 * checkIntervalMs;
 /** Rejected files are read again without a change: a certificate may have become valid meanwhile. */
 const retryIntervalMs = 2_000;
 
-export type LiveFilesOptions<T> = {
+type LiveFilesOptions<T> = {
   /** A function if their names can change. */
   readonly files: readonly string[] | (() => readonly string[]);
   /** Throws if a file is missing or invalid. `previous`: the value in use, if there is one. */

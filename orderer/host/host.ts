@@ -31,7 +31,7 @@ import {
   type OperationsRoute,
 } from './operations/operations-server.ts';
 
-export type HostOptions<Settings> = {
+type HostOptions<Settings> = {
   readonly settingsFile: string;
   /** As they were read at the start. */
   readonly settings: Settings;
@@ -47,7 +47,7 @@ export type HostOptions<Settings> = {
   readonly log: Log;
 };
 
-export type FileStatus = {
+type FileStatus = {
   readonly file: string;
   /** Why the file is not used as it is now. */
   readonly rejection?: string | undefined;
@@ -61,7 +61,7 @@ export type FileStatus = {
 };
 
 /** The body of `/readyz` at the operations port. */
-export type Readiness = { readonly ready: boolean; readonly checks?: readonly Check[] };
+type Readiness = { readonly ready: boolean; readonly checks?: readonly Check[] };
 
 type Watched = {
   readonly live: Pick<LiveFiles<unknown>, 'reload'>;

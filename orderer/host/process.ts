@@ -21,7 +21,7 @@ export interface RunningOrderer {
   close(): Promise<void>;
 }
 
-export type Program = {
+type Program = {
   readonly output: LogOutput;
   /** Begins the line with the error that ends the process. */
   readonly errorPrefix: string;

@@ -26,7 +26,7 @@ const linesPerSecond = 10;
 /** Messages and reasons that are counted separately. All further ones share one limit. */
 const ratesMax = 1000;
 
-export type LogOptions = {
+type LogOptions = {
   /** The filter. Its answers may change while the log is in use. */
   readonly isEnabled: (level: LogLevel) => boolean;
   /** Called for each entry before it is filtered. */

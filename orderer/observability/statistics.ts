@@ -7,7 +7,7 @@ import type { Sample } from '../../api/port.ts';
 import { HistogramSeries } from '../../base/metrics/series.ts';
 
 /** A certified batch. `isOwn`: true if this orderer admitted its transactions. */
-export type BatchLatency = { readonly ms: number; readonly count: number; readonly isOwn: boolean };
+type BatchLatency = { readonly ms: number; readonly count: number; readonly isOwn: boolean };
 
 const samplesMax = 600;
 /** Batches of one second that count for its percentiles. */

@@ -1,7 +1,7 @@
 import { msUntilMultiple } from './aligned-timers.ts';
 
 /** A component driven by ticks. */
-export type TickTarget = {
+type TickTarget = {
   /** True while it needs the short interval. */
   readonly isBusy: boolean;
   /**

@@ -18,7 +18,7 @@ export interface SettingsSource {
 }
 
 /** Where the orderers of a channel find each other. Each format has settings of its own for this. */
-export type TransportAddresses = {
+type TransportAddresses = {
   /** By consenter id. Empty: the addresses in the channel config, at the port of the clients. */
   readonly addresses: Readonly<Record<number, string>>;
   readonly fallback: Readonly<Record<number, string>>;
@@ -29,7 +29,7 @@ export type TransportAddresses = {
 };
 
 /** The defaults that differ between the formats. */
-export type FormatDefaults = {
+type FormatDefaults = {
   readonly access: 'owner' | 'clients' | 'anyone';
   readonly clientsFile: string;
   readonly counterSocket: string;

@@ -7,7 +7,7 @@ import { flatten } from './settings-reader.ts';
 /** `why` continues a sentence that begins with the name. */
 export type IgnoredSetting = { readonly name: string; readonly why: string };
 
-export type Circumstances = {
+type Circumstances = {
   readonly isPruningAllowed: boolean;
   /** True if a client in force has a common name and no token. */
   readonly hasCertificateClients: boolean;

@@ -11,7 +11,7 @@
 import { empty } from '../../ledger/protobuf.ts';
 import { type OrdererSigner, whenSigned } from './orderer-signer.ts';
 
-export type SigningQueuePort = {
+type SigningQueuePort = {
   /** Signatures were passed on outside of a turn. */
   onLateSignatures(): void;
   onFatal(error: Error): void;

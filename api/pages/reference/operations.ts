@@ -4,7 +4,7 @@ import { type Child, element, h, link, prose } from '../markup.ts';
 import type { Content, OpenApiDocument, Operation, Parameter } from './document.ts';
 import { drawMeaning, drawMembers } from './schemas.ts';
 
-export type Endpoint = {
+type Endpoint = {
   readonly id: string;
   readonly method: string;
   readonly path: string;

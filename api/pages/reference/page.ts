@@ -7,7 +7,7 @@ import type { OpenApiDocument } from './document.ts';
 import { drawEndpoint, listEndpoints } from './operations.ts';
 import { drawSchema } from './schemas.ts';
 
-export type ProblemType = {
+type ProblemType = {
   readonly status: number;
   readonly title: string;
   readonly remedy: string;

@@ -95,7 +95,7 @@ export type SubmitHead = Pick<FastifyRequest, 'location' | 'headers'> & {
 };
 
 /** What differs between requests with the same head. */
-export type SubmitRequest = Pick<FastifyRequest, 'channel' | 'client' | 'socket' | 'getSignal'> & {
+type SubmitRequest = Pick<FastifyRequest, 'channel' | 'client' | 'socket' | 'getSignal'> & {
   readonly body: Uint8Array;
 };
 

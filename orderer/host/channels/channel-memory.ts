@@ -18,7 +18,7 @@ import type { ChannelSettings } from '../../../ledger/config/settings.ts';
 import { linkSizes, totalBytesOf } from '../../transport/memory-budget.ts';
 
 /** The parts of a config on which the memory of a channel depends. */
-export type SizedConfig = {
+type SizedConfig = {
   readonly faultModel: { readonly n: number };
   readonly settings: Pick<ChannelSettings, 'duplicateWindow' | 'batchBytesMax'>;
 };

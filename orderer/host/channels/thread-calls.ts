@@ -18,10 +18,10 @@ export type Call = {
 };
 
 /** `why`: the error of the function. */
-export type Answer = { readonly id: number; readonly value?: unknown; readonly why?: string };
+type Answer = { readonly id: number; readonly value?: unknown; readonly why?: string };
 export type Answers = { readonly kind: 'answers'; readonly answers: readonly Answer[] };
 
-export type Waiter<Value> = { resolve(value: Value): void; reject(error: Error): void };
+type Waiter<Value> = { resolve(value: Value): void; reject(error: Error): void };
 
 export class Caller {
   readonly #port: Port;

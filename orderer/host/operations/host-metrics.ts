@@ -5,7 +5,7 @@ import { countOpenDescriptors } from '../../../base/limits/descriptors.ts';
 import { counter, gauge, type Metric, withLabels } from '../../../base/metrics/metric.ts';
 
 /** A channel, as the main thread sees it. */
-export type MonitoredChannel = {
+type MonitoredChannel = {
   readonly name: string;
   readonly health: { readonly checks: readonly Check[]; readonly standstillMs: number };
   /** Followers of a Fabric channel copy its blocks, and are not expected to be ready. */

@@ -10,7 +10,7 @@ import type { Log } from '../../observability/log.ts';
 
 export type ManagementOptions = Pick<HttpServerOptions, 'getTls'> & { readonly log: Log };
 
-export type Handler = (request: IncomingMessage, response: ServerResponse, path: string) => unknown;
+type Handler = (request: IncomingMessage, response: ServerResponse, path: string) => unknown;
 
 const limits = {
   ...defaultLimits,

@@ -12,7 +12,7 @@ import {
 } from '../../../base/metrics/metric.ts';
 import { CounterSeries, HistogramSeries, SeriesTable } from '../../../base/metrics/series.ts';
 
-export type MetricSource = () => readonly Metric[] | Promise<readonly Metric[]>;
+type MetricSource = () => readonly Metric[] | Promise<readonly Metric[]>;
 
 export const metricsContentType = prometheusContentType;
 

@@ -5,7 +5,7 @@ import { describeError } from '../../observability/log-output.ts';
 import { deleteExpired } from './kept-channels.ts';
 import { type FirstChannel, followList, type ListOptions } from './listed-channels.ts';
 
-export type UpkeepOptions = Omit<ListOptions, 'signal'> & {
+type UpkeepOptions = Omit<ListOptions, 'signal'> & {
   /** Undefined while the first channel does not run, or is catching up. */
   readonly findFirst: () => ApiDependencies | undefined;
   /** The block of the anchor with which this orderer has joined. Earlier lists are outdated. */

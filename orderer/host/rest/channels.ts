@@ -28,7 +28,7 @@ import { startUpkeep } from './channel-upkeep.ts';
 import { otherOrderers } from './other-orderers.ts';
 import { channelsFolderOf, createParticipation } from './participation.ts';
 
-export type RestChannelsOptions = {
+type RestChannelsOptions = {
   readonly config: OrdererConfig;
   readonly host: Host<OrdererConfig>;
   readonly firstChannel: string;

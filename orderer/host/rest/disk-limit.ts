@@ -16,7 +16,7 @@ import type { PruningResult } from '../../pruning/pruner.ts';
 import { describeCauses, type LimitCause, type Obstacle } from './disk-limit-causes.ts';
 import { DiskMeter, type DiskUse } from './disk-meter.ts';
 
-export type LimitedChannel = {
+type LimitedChannel = {
   readonly name: string;
   readonly folder: string;
   /** See `Pruner.pruneOldest`. Undefined while the channel does not run. */
@@ -25,7 +25,7 @@ export type LimitedChannel = {
   readonly readSizing?: (() => Promise<Sizing>) | undefined;
 };
 
-export type DiskLimitOptions = {
+type DiskLimitOptions = {
   /** It may change. Infinite while there is no limit. */
   readonly limitBytes: () => number;
   readonly channels: () => readonly LimitedChannel[];

@@ -26,7 +26,7 @@ import { openServerKeys } from './key-identities.ts';
 import { openPeerCredentials, peerFetchOf } from './peer-fetch.ts';
 import { openServerTls } from './server-tls.ts';
 
-export interface Orderer extends RunningOrderer {
+interface Orderer extends RunningOrderer {
   /** Base URL of the REST API. */
   readonly url: string;
   /** Of the first channel, at the start. */

@@ -21,7 +21,7 @@ import type { OrdererConfig } from '../../settings/config.ts';
 import { guardOf, readKeyIdentities } from './key-identities.ts';
 import { keyFailureLogger } from './peer-fetch.ts';
 
-export type OtherOrderersOptions = {
+type OtherOrderersOptions = {
   readonly settings: () => OrdererConfig;
   /** The newest config in the own ledger. */
   readonly config: () => ChannelConfig;

@@ -34,7 +34,7 @@ import {
   type NamedChain,
 } from './kept-channels.ts';
 
-export type ParticipationOptions<Channel extends JoinedChannel> = {
+type ParticipationOptions<Channel extends JoinedChannel> = {
   readonly config: Pick<OrdererConfig, 'id' | 'home' | 'genesis'>;
   readonly firstChannel: string;
   /** The config in force in the first channel; undefined until that has opened. */
