@@ -2,6 +2,7 @@
  * All problems that the REST interface returns, in one table. Responses, `/problems/{code}` and
  * the OpenAPI document use it. A published code keeps its meaning.
  */
+import { escapeTexts } from '../../base/terminal-text.ts';
 import type { RejectionCode } from '../formats/json-types.ts';
 
 type ProblemType = {
@@ -294,12 +295,13 @@ export type Problem = {
   readonly extensions: Readonly<Record<string, unknown>>;
 };
 
+/** The detail may quote a request or another orderer, so its control characters are escaped. */
 export function problem(
   code: ProblemCode,
   detail: string,
   extensions: Problem['extensions'] = {},
 ): Problem {
-  return { kind: 'problem', code, detail, extensions };
+  return { kind: 'problem', code, detail: escapeTexts(detail), extensions };
 }
 
 /**

@@ -2,8 +2,9 @@
 
 import { createHash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
+import { escapeTexts } from '../../base/terminal-text.ts';
 import { parsePosition } from '../formats/positions.ts';
-import { type Problem, problems } from './errors.ts';
+import { type Problem, type ProblemCode, problems } from './errors.ts';
 import { eventStreamHeaders, formatEvent, retryText } from './event-stream.ts';
 import { eventsType, jsonType, problemType, textType } from './media-types.ts';
 
@@ -77,7 +78,8 @@ export function problemResponse(
   requestHeaders: IncomingHttpHeaders = {},
   prefix = '',
 ): HttpResponse {
-  const { code, detail, extensions } = problem;
+  const { code, detail } = problem;
+  const extensions = escapeTexts(problem.extensions);
   const { status, title } = problems[code];
   const cursor = parsePosition(String(requestHeaders['last-event-id']));
   if (cursor !== undefined && (status >= 500 || code === 'rate-limited')) {
@@ -88,23 +90,28 @@ export function problemResponse(
   }
   const maySucceedLater =
     status === 429 || status === 503 || code === 'no-such-block' || code === 'no-such-transaction';
+  const { retryAfter, allow, error } = extensions;
   const headers = {
-    'cache-control': noStore['cache-control'],
+    ...noStore,
     ...(maySucceedLater && {
-      'retry-after': String(extensions['retryAfter'] ?? retryAfterSeconds),
+      'retry-after': String(Number.isSafeInteger(retryAfter) ? retryAfter : retryAfterSeconds),
     }),
-    ...(code === 'method-not-allowed' && { allow: String(extensions['allow']) }),
-    ...(status === 401 && { 'www-authenticate': challenge(problem) }),
+    ...(code === 'method-not-allowed' && isWords(allow) && { allow }),
+    ...(status === 401 && { 'www-authenticate': challenge(code, error) }),
   };
   const type = `${prefix}/problems/${code}`;
   const body = { type, title, status, code, detail, instance: requestId, ...extensions };
   return httpResponse(problemType, JSON.stringify(body), headers, status);
 }
 
+/** The sidecar passes on the extensions of an orderer, which must not write other things into a header. */
+const isWords = (value: unknown): value is string =>
+  typeof value === 'string' && /^[\w, ]+$/.test(value);
+
 /** RFC 6750 §3. */
-function challenge({ code, extensions: { error } }: Problem): string {
+function challenge(code: ProblemCode, error: unknown): string {
   if (code === 'bad-signature') return 'Envelope-Signature';
-  return `Bearer realm="verbatim"${error === undefined ? '' : `, error="${error}"`}`;
+  return `Bearer realm="verbatim"${isWords(error) ? `, error="${error}"` : ''}`;
 }
 
 const longTextLength = 1 << 14;

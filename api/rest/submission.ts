@@ -195,6 +195,8 @@ async function readJson(
     if (isProblem(envelope)) {
       if (isSingle) return envelope;
       invalidItems.set(index, envelope);
+      // Escaping the name that its problem quotes can take as long as a signature.
+      await pace(signingCost);
       continue;
     }
     envelopes.push(envelope);

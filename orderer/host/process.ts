@@ -2,10 +2,12 @@
  * Runs an orderer as a process: V8's flags, signals, the log file, and the exit code. `orderer/main.ts`
  * and `fabric/main.ts` say what to start. `docs/operations.md` lists the signals.
  */
+
 import { closeSync, openSync } from 'node:fs';
 import { succeeds } from '../../base/attempt.ts';
 import { budget } from '../../base/limits/budget.ts';
 import { machine } from '../../base/limits/machine.ts';
+import { escapeText } from '../../base/terminal-text.ts';
 import { FileError } from '../files/stored-file.ts';
 import type { Log } from '../observability/log.ts';
 import { describeError, type LogOutput } from '../observability/log-output.ts';
@@ -92,7 +94,7 @@ async function supervise(program: Program): Promise<void> {
 }
 
 function fail({ output, errorPrefix }: Program, code: number, error: unknown): never {
-  output.writeError(`${errorPrefix}${describeError(error)}\n`);
+  output.writeError(`${errorPrefix}${escapeText(describeError(error))}\n`);
   process.exit(code);
 }
 

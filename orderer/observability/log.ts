@@ -2,6 +2,7 @@
  * The log: entries with stable member names, limited in their rate. It contains no secrets and no
  * payload. The default format is one JSON object per line; `fabric/operations/log.ts` has Fabric's.
  */
+import { escapeTexts } from '../../base/terminal-text.ts';
 
 export type LogLevel = 'error' | 'warn' | 'info' | 'debug';
 export type LogEntry = { readonly level: LogLevel; readonly message: string } & Readonly<
@@ -65,7 +66,8 @@ export function createLog({ isEnabled, onEntry, write, clock = Date.now }: LogOp
     }
     const leftOut = state.suppressed;
     state.suppressed = 0;
-    write(leftOut > 0 ? { ...entry, leftOut } : entry, new Date(time));
+    // Any entry may quote a client, another orderer or a file.
+    write(escapeTexts(leftOut > 0 ? { ...entry, leftOut } : entry), new Date(time));
   };
   const debug: DebugLog = (message, details) => log({ level: 'debug', message, ...details });
   return Object.defineProperty(log, 'debug', {

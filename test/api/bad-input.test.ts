@@ -1,8 +1,10 @@
 /**
  * Tests that each kind of invalid input gets its documented problem and leaves the chain unchanged.
  */
+
 import t from 'tap';
-import { problems } from '../../api/http/errors.ts';
+import { type ProblemCode, problem, problems } from '../../api/http/errors.ts';
+import { problemResponse } from '../../api/http/responses.ts';
 import { encodeEnvelope, encodeList, parseEnvelope } from '../../ledger/envelope.ts';
 import { concat } from '../../ledger/protobuf.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
@@ -240,4 +242,24 @@ t.test('internal error: logged with the request id, without details in the respo
   t.equal(response.statusCode, 500);
   t.notMatch(response.body, 'secret');
   t.match(errors, [{ requestId: response.json().instance, reason: /secret/ }]);
+});
+
+t.test('problems: a quoted text cannot act on a terminal, or disguise itself', async (t) => {
+  const { app } = createTestApi(t);
+  const [text, escaped] = ['é\u009b2J\u202e', 'é\\xc2\\x9b2J\\xe2\\x80\\xae'];
+  const { detail, errors } = (await app.inject(`/v1/chain?${encodeURIComponent(text)}=1`)).json();
+  t.ok(detail.startsWith(escaped), detail);
+  t.equal(errors[0].pointer, escaped);
+  const list = await app.inject({ method: 'POST', url: '/v1/transactions', body: [{ [text]: 1 }] });
+  t.ok(list.json()[0].problem.detail.startsWith(`/0/${escaped}`), list.body);
+});
+
+t.test('problems: extensions that a sidecar passes on write nothing into a header', async (t) => {
+  const text = '1", x="\r\nset-cookie: a';
+  const extensions = { retryAfter: text, allow: text, error: text };
+  const headersOf = (code: ProblemCode) =>
+    problemResponse(problem(code, '', extensions), 'id').headers;
+  t.equal(headersOf('pool-full')['retry-after'], '1');
+  t.equal(headersOf('method-not-allowed')['allow'], undefined);
+  t.equal(headersOf('no-credentials')['www-authenticate'], 'Bearer realm="verbatim"');
 });

@@ -79,3 +79,29 @@ t.test('trace: replicas are named by consenter id, and repetitions are left out'
   );
   t.equal(lines.length, 3);
 });
+
+t.test('log: a text of others cannot act on a terminal, or disguise itself', async (t) => {
+  const { log, lines } = createLog('info');
+  const text = 'é\u001b[2J\u009b2J\u202e';
+  log({
+    level: 'warn',
+    message: text,
+    why: text,
+    peers: [{ version: text, id: 3 }],
+    at: new Date(0),
+  });
+  const escaped = 'é\\x1b[2J\\xc2\\x9b2J\\xe2\\x80\\xae';
+  t.has(JSON.parse(lines[0]!), {
+    message: escaped,
+    why: escaped,
+    peers: [{ version: escaped, id: 3 }],
+    at: '1970-01-01T00:00:00.000Z',
+  });
+  const plain = 'a\n'.repeat(2_000);
+  log({ level: 'warn', message: plain + '\u001b'.repeat(1e6) });
+  t.equal(
+    JSON.parse(lines[1]!).message,
+    `${plain}${'\\x1b'.repeat(1_000)}…`,
+    'its work has a bound',
+  );
+});

@@ -36,6 +36,7 @@ t.test(
         /other\/genesis\.block .*another network .* [0-9a-f]{64}, .* [0-9a-f]{64}\): copy/,
       ],
       ['--genesis=orderer.json', /orderer\.json cannot be used .*: copy it again/],
+      ['--genesis=\u001b[2J', /\\x1b\[2J is missing/],
       ['--id=2', /journal of orderer 1, not 2: correct id/],
     ] as const) {
       const { status, stderr: printed } = spawnSync(process.execPath, [...args, flag], {
