@@ -167,7 +167,7 @@ function identifyClient({ headers, socket }: AccessRequest, clients: ClientList)
 function identifyKey({ id }: ProvedKey, clients: ClientList): Client | Problem {
   const { anonymous } = clients;
   const detail =
-    'The token is unknown, or was removed; or the key is that of an orderer which neither the channel config nor an approved, current proposal lists.';
+    'The token is unknown, or was removed. If the client is an orderer, its key is neither in the channel config nor in an approved, current proposal of the consortium.';
   return (
     clients.findByKey(id) ??
     (anonymous.roles.size > 0 ? anonymous : problem('no-credentials', detail))

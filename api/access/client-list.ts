@@ -106,7 +106,7 @@ export function parseClients(json: string): ClientEntries | string {
     const isEdited = json.includes('{');
     return `it is not valid JSON${isEdited ? ` at ${locateJsonFault(json)}` : ''}`;
   }
-  if (!isObject(value)) return 'it must be an object with a member for each client';
+  if (!isObject(value)) return 'it must be an object with a field for each client';
   const owners = new Map<string, string>();
   for (const [name, entry] of Object.entries(value)) {
     const fault = findFault(name, entry);
@@ -147,10 +147,10 @@ function findFault(name: string, entry: unknown): string | undefined {
   if (!/^[A-Za-z0-9][\w.@-]{0,63}$/.test(name)) {
     return 'a name has up to 64 letters, digits and _ . @ -, and begins with a letter or digit';
   }
-  if (!isObject(entry) || !('roles' in entry)) return 'it must be an object with the member roles';
+  if (!isObject(entry) || !('roles' in entry)) return 'it must be an object with the field roles';
   for (const [member, value] of Object.entries(entry)) {
     if (!Object.hasOwn(members, member)) {
-      return `unknown member ${JSON.stringify(member)}; known are ${Object.keys(members).join(', ')}`;
+      return `unknown field ${JSON.stringify(member)}; known are ${Object.keys(members).join(', ')}`;
     }
     const [expected, isValid] = members[member as keyof ClientEntry];
     if (!isValid(value)) return `${member} must be ${expected}`;

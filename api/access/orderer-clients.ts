@@ -1,6 +1,6 @@
 /**
  * Other orderers as clients. A key may read a channel while the newest config of that channel lists it, or while it
- * shows an approved proposal that would list it, or the pass of a member. So these clients need no entry in `clients.json`.
+ * shows an approved proposal of the consortium that would list it, or the pass of a member. So these clients need no entry in `clients.json`.
  */
 import type { Socket } from 'node:net';
 import { type ProvedKey, provedKeyOf } from '../http/key-handshakes.ts';

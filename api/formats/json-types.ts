@@ -412,11 +412,11 @@ export const installation = object(
     access: enumOf('owner', 'clients', 'anyone'),
     addresses: described(recordOf(text), 'The setting `transport.addresses` that it uses now.'),
     fallback: described(recordOf(text), 'The setting `transport.fallback` that it uses now.'),
-    keys: described(arrayOf(keyProof), 'The keys that it can read.'),
+    keys: described(arrayOf(keyProof), 'The keys that the orderer can read.'),
     keyErrors: described(arrayOf(text), 'Why its other key files cannot be used.'),
     restartChallenge: described(
       text,
-      'The approval of a restart is signed for it, and so for this process only.',
+      'The approval of a chain restart must cover this text, and so is valid for this process only.',
     ),
     counter: described(counter, 'Its trusted counter. Earlier versions omit it.'),
   },
@@ -432,9 +432,12 @@ export const votedBlocks = object(
     blocks: arrayOf(
       object(
         {
-          block: described(base64, 'Without signatures.'),
+          block: described(base64, 'common.Block, without signatures.'),
           rank: described(uint, 'The view of its vote, or 2^32 if it is known to be decided.'),
-          signatures: described(blockSignatures, 'If b+1 are valid, they prove the decision.'),
+          signatures: described(
+            blockSignatures,
+            'They prove the decision if more are valid than orderers may be Byzantine.',
+          ),
         },
         ['signatures'],
       ),
@@ -444,7 +447,7 @@ export const votedBlocks = object(
     isLedgerUnreadable: described(bool, 'Further blocks may follow, when the ledger is repaired.'),
     doubt: described(
       object({ why: text, transactions: arrayOf(digest) }),
-      'Why the orderer may have answered more, and the transactions of votes that it cannot place.',
+      'Present if the orderer may have confirmed transactions that these blocks lack. It has the cause, and the transactions for which the orderer has voted without knowing their block.',
     ),
   },
   ['hasMore', 'mayVote', 'isLedgerUnreadable', 'doubt'],
@@ -454,8 +457,8 @@ export type BlockVerdictJson = ValueOf<typeof blockVerdict>;
 export const blockVerdict = object(
   {
     accepted: described(uint, 'The orderer would sign the first this many blocks.'),
-    why: described(text, 'Why it refuses the next one.'),
-    isInvalid: described(bool, 'No correct orderer can have voted for that one.'),
+    why: described(text, 'Why it refuses the next block.'),
+    isInvalid: described(bool, 'True if no correct orderer can have voted for the refused block.'),
     signatures: described(
       blockSignatures,
       'One for each block, if it was asked to sign and accepts all.',
@@ -468,22 +471,28 @@ export type RestartStateJson = ValueOf<typeof restartState>;
 const restartState = object(
   {
     consenter: described(uint, 'The number of the orderer, or 0.'),
-    challenge: described(text, 'Names its process and its epoch.'),
-    serial: described(uint, 'That of the last order that it has taken.'),
+    challenge: described(text, 'Identifies the process and the epoch of the orderer.'),
+    serial: described(uint, 'The serial number of the last order that the orderer has accepted.'),
     height: uint,
     tip: digest,
     seenHeight: described(uint, 'It has read blocks up to here, and may not append them yet.'),
     isConfigInForce: bool,
     isRecovering: bool,
     hasVotingQuorum: bool,
-    hasStopped: described(bool, 'A restart has ended its votes, and it has no blocks to copy.'),
-    namedTip: described(digest, 'The tip that it is told to copy, or to continue by a restart.'),
+    hasStopped: described(
+      bool,
+      'A chain restart has ended its votes, and it has no blocks to copy.',
+    ),
+    namedTip: described(
+      digest,
+      'The tip that it is told to copy, or to continue by a chain restart.',
+    ),
     counter,
   },
   ['hasStopped', 'namedTip', 'counter'],
 );
 
-/** The answer to one step of a restart. */
+/** The answer to one step of a chain restart. */
 export type RestartAnswerJson = ValueOf<typeof restartAnswer>;
 export const restartAnswer = object(
   {
@@ -493,7 +502,7 @@ export const restartAnswer = object(
     blocks: arrayOf(base64),
     report: votedBlocks,
     verdict: blockVerdict,
-    claim: described(claim, 'Its nonce covers the request and the other members.'),
+    claim: described(claim, 'Its nonce covers the request and the other fields.'),
   },
   ['genesis', 'why', 'state', 'blocks', 'report', 'verdict'],
 );
@@ -506,7 +515,7 @@ export type CheckJson = ValueOf<typeof check>;
 const verdict = enumOf('pass', 'fail');
 const needsRestart = described(
   bool,
-  'True if too many orderers may have lost votes, so that nothing is ordered until an operator restarts the channel. Otherwise absent.',
+  'True if too many orderers may have lost votes, so that nothing is ordered until an operator makes a chain restart. Otherwise absent.',
 );
 const check = object(
   { status: verdict, observed: text, limit: text, hint: text, progress, needsRestart },

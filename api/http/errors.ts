@@ -25,8 +25,8 @@ const entries = {
   },
   schema: {
     status: 400,
-    title: 'Unknown, missing or invalid parameter or member',
-    remedy: '`errors` names it. `/openapi.json` lists all parameters and members.',
+    title: 'Unknown, missing or invalid parameter or field',
+    remedy: '`errors` names it. `/openapi.json` lists all parameters and fields.',
   },
   'bad-envelope': {
     status: 400,
@@ -87,7 +87,8 @@ const entries = {
   'config-unauthorised': {
     status: 403,
     title: 'Too few valid signatures on the config update',
-    remedy: 'More than half of the administrators must sign it; a consenter signs its own restart.',
+    remedy:
+      'More than half of the administrators must sign it. Only an update that readmits a consenter is signed by that consenter itself.',
   },
   'foreign-site': {
     status: 403,
@@ -118,7 +119,7 @@ const entries = {
   'no-such-tile': {
     status: 404,
     title: 'The log has not grown into this tile',
-    remedy: 'Request only the tiles that the size of a checkpoint calls for.',
+    remedy: 'Request only the tiles that the size of a log checkpoint calls for.',
   },
   'not-logged': {
     status: 404,
@@ -250,7 +251,7 @@ const entries = {
   },
   'restart-too-soon': {
     status: 503,
-    title: 'The previous restart of this consenter is too recent',
+    title: 'This consenter was readmitted only seconds ago',
     remedy: 'Send the same request again after `Retry-After`.',
   },
   'damaged-block': {

@@ -28,7 +28,7 @@ export const schemaRef = (name: SchemaName): Schema => ({ $ref: `#/components/sc
 
 const submission = {
   description:
-    'Exactly one member: a signed envelope, or data that this orderer wraps in an envelope and signs.',
+    'Exactly one field: a signed envelope, or data that this orderer wraps in an envelope and signs.',
   type: 'object',
   properties: { envelope: base64, data: base64 },
   minProperties: 1,
@@ -76,7 +76,7 @@ const evidence: Typed<Evidence> = described(
     consenter: described(uint, 'The id of the orderer that signed both statements.'),
     kind: described(
       enumOf('block', 'checkpoint', 'view-change', 'new-view', 'batch', 'report'),
-      "A `report` is signed by the orderer's trusted counter, which was copied, rolled back or subverted.",
+      "A `checkpoint` is a protocol checkpoint. A `report` is signed by the orderer's trusted counter, which was copied, rolled back or subverted.",
     ),
     statements: described(
       arrayOf(object({ signed: base64, signature: base64 })),
@@ -118,7 +118,7 @@ const extensionMembers = {
 };
 
 const problem = {
-  description: 'RFC 9457. Extension members hold the details.',
+  description: 'RFC 9457. Further fields hold the details.',
   type: 'object',
   properties: { ...standardMembers, ...extensionMembers },
   required: Object.keys(standardMembers),
@@ -151,7 +151,7 @@ export const schemas = {
   Evidence: evidence,
   ResumeEvent: described(
     object({ from: uint64, index: uint, reason: text }, ['index']),
-    'The stream ends early. `reason` is `slow`, `restart` or a problem code. `index` is present if the client has a part of block `from`.',
+    'The stream ends early. `reason` is `slow` if the client has not read in time, `restart` if the orderer or its channel stops, or a problem code. `index` is present if the client has a part of block `from`.',
   ),
   Index: object({
     name: enumOf('verbatim'),

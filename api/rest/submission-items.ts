@@ -24,7 +24,7 @@ export function parseJson(bytes: Buffer, itemsMax: number): { readonly value: un
   if (countByte(bytes, '[', 2) > 1) return schemaProblem('/', 'nested arrays are not allowed');
   if (countByte(bytes, '{', itemsMax + 1) > itemsMax) return tooManyItems(itemsMax);
   if (countByte(bytes, ',', itemsMax + 1) > itemsMax) {
-    return schemaProblem('/', 'too many members');
+    return schemaProblem('/', 'too many fields');
   }
   if (!isUtf8(bytes)) return problem('malformed-body', 'The body is not UTF-8.');
   const text = bytes.toString();
@@ -34,7 +34,7 @@ export function parseJson(bytes: Buffer, itemsMax: number): { readonly value: un
   } catch (error) {
     return problem('malformed-body', `The body is not JSON: ${(error as Error).message}.`);
   }
-  return hasRepeatedMember(bytes, value) ? schemaProblem('/', 'a member is repeated') : { value };
+  return hasRepeatedMember(bytes, value) ? schemaProblem('/', 'a field is repeated') : { value };
 }
 
 /**
@@ -76,13 +76,13 @@ export function parseItem(item: unknown, pointer: string): Uint8Array | Problem 
   const members = isObject(item) ? Object.entries(item) : [];
   const [member] = members;
   if (member === undefined || members.length > 1) {
-    const detail = 'must be an object with one member, envelope or data';
+    const detail = 'must be an object with one field, envelope or data';
     return withAdvice(schemaProblem(pointer || '/', detail));
   }
   const [name, value] = member;
   const memberPointer = `${pointer}/${name.slice(0, nameLengthMax)}`;
   if (name !== 'envelope' && name !== 'data')
-    return withAdvice(schemaProblem(memberPointer, 'unknown member'));
+    return withAdvice(schemaProblem(memberPointer, 'unknown field'));
   const bytes = typeof value === 'string' ? fromBase64(value) : undefined;
   if (bytes === undefined) {
     const detail = 'must be base64 in the standard alphabet, with padding and without line breaks';

@@ -57,7 +57,7 @@ export class Answers {
       if (awaited !== undefined) awaited.whenReached(stage, waitForNextBatch);
       else if (stage === 'certified' || this.#getDependencies().chain.mayReportDecided()) end();
       else {
-        // This orderer does not vote at present, and an operator's restart could give the decided place to another
+        // This orderer does not vote at present, and a chain restart could give the decided place to another
         // envelope. Only a certified place is final then, so the client waits for that.
         stage = 'certified';
         waitForNextBatch();

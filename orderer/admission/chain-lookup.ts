@@ -11,7 +11,7 @@ export interface ChainView {
   /** Number of certified blocks. */
   height(): number;
   /**
-   * False while this orderer does not vote. An operator's restart takes its journal for final then, and would give
+   * False while this orderer does not vote. A chain restart takes its journal for final then, and would give
    * a place away that it learns of later (`restart/restart-plan.ts`). So it names only certified places.
    */
   mayReportDecided(): boolean;

@@ -107,7 +107,7 @@ export const disposableFiles: readonly RegExp[] = [
   /^ledger\/(reopening\/|(database|repaired)\/(LOCK|LOG|CHECKING))/,
   // Files that are being written, and damaged ones that are kept for examination.
   /\.(new|aside)$|^journal\/(unfinished|aside\/)/,
-  // Torn and stale entries are normal there. A restart verifies each one that it uses.
+  // Torn and stale entries are normal there. A chain restart verifies each one that it uses.
   /^signatures$/,
 ];
 
@@ -132,7 +132,7 @@ async function checkGenesis({
       { subject, why: `it is of another chain than the ledger: ${remedy}`, needsOperator: true },
     ];
   if (attempt(() => isMeantAsAnchor(readFileSync(subject))))
-    return [{ subject, why: `it is a damaged anchor: ${remedy}`, needsOperator: true }];
+    return [{ subject, why: `it is a damaged trust anchor: ${remedy}`, needsOperator: true }];
   const why = 'it is missing or damaged';
   try {
     const found = await store.block(0);

@@ -50,7 +50,7 @@ export function checkedWhileRunning({
    */
   async function repairByOpening(why: string, discarded?: string): Promise<string> {
     if (epochs.self >= 0 && !hasReportedQuorum(epochs.channel))
-      return `${why}. Its repair interrupts this orderer, which the quorum needs: repeat the check when the others are ready, or restart it`;
+      return `${why}. The repair would interrupt this orderer, which the quorum needs: repeat the check when the others are ready, or restart this orderer`;
     if (discarded !== undefined) await parts.home.remove(discarded);
     reopen(why);
     return why;

@@ -330,9 +330,9 @@ t.test('clients.json: a mistake is named', async (t) => {
   for (const [content, reason] of [
     ['vbt_secret', /^[\w ]*not valid JSON$/],
     [[], /must be an object/],
-    [{ a: { role: 'reader' } }, /"a": .* member roles/],
+    [{ a: { role: 'reader' } }, /"a": .* field roles/],
     [{ a: { roles: ['admin'], tokenSha256: hash } }, /roles .*list of reader/],
-    [{ a: { roles: [], token: 'x' } }, /unknown member "token"/],
+    [{ a: { roles: [], token: 'x' } }, /unknown field "token"/],
     [{ a: { roles: [] } }, /needs tokenSha256 or commonName/],
     [{ a: { roles: [], tokenSha256: 'x' } }, /64 lowercase hex/],
     [{ 'a\nb': { roles: [], commonName: 'x' } }, /"a\\nb": a name has/],

@@ -139,6 +139,6 @@ t.test('JSON submission: a repeated member drops no transaction silently', async
     (await app.inject({ method: 'POST', url: '/v1/transactions', headers, payload })).json();
   const twice = '{"data":"YQ==","data":"Yg=="}';
   for (const body of [twice, `[{"data":"YQ=="},${twice}]`])
-    t.match(await send(body), { status: 400, detail: /a member is repeated/ });
+    t.match(await send(body), { status: 400, detail: /a field is repeated/ });
   t.match(await send('[{"data":"a:b"},{"data":"YQ=="}]'), [{ status: 400 }, { id: String }]);
 });

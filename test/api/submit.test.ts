@@ -139,7 +139,7 @@ t.test('submit: an array has one result per item, also for items that are malfor
   t.match(response.json(), [
     { index: 0, status: 200, block: { number: '1', index: 0 } },
     { index: 1, status: 400, problem: { code: 'schema', detail: /^\/1\/data: .*base64/ } },
-    { index: 2, status: 400, problem: { code: 'schema', detail: /unknown member/ } },
+    { index: 2, status: 400, problem: { code: 'schema', detail: /unknown field/ } },
     { index: 3, status: 413, problem: { code: 'too-large', detail: /1001 bytes.* 1000/ } },
     { index: 4, status: 400, problem: { code: 'schema' } },
     { index: 5, status: 200, block: { number: '1', index: 1 } },

@@ -27,7 +27,10 @@ t.test("restore and scrub: keep a further channel's anchor, also a damaged one",
   t.equal(readFileSync(file, 'utf8'), anchor);
 
   writeFileSync(file, anchor.slice(0, 500));
-  t.match(await runIn(home, 'scrub'), { code: 6, stderr: /genesis.block.* is a damaged anchor/ });
+  t.match(await runIn(home, 'scrub'), {
+    code: 6,
+    stderr: /genesis.block.* is a damaged trust anchor/,
+  });
   t.equal(readFileSync(file, 'utf8'), anchor.slice(0, 500));
 });
 

@@ -28,7 +28,7 @@ export function writeReference(
     h(
       'p.lead',
       prose(
-        'Block numbers and other unbounded numbers are decimal strings, hashes and ids lowercase hex, bytes base64, times RFC 3339. `HEAD` works wherever `GET` does. Unknown parameters and members are rejected.',
+        'Block numbers and other unbounded numbers are decimal strings, hashes and ids lowercase hex, bytes base64, times RFC 3339. `HEAD` works wherever `GET` does. Unknown parameters and fields are rejected.',
       ),
     ),
   ];
@@ -55,7 +55,7 @@ function drawContents(): Child {
     'div.contents',
     element('input.scripted', {
       id: 'filter',
-      placeholder: 'Filter by route, member or problem',
+      placeholder: 'Filter by route, field or problem',
       'aria-label': 'Filter the reference',
       ...searchInput,
     }),

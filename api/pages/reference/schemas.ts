@@ -66,17 +66,14 @@ function listMembers(schema: Schema, path: string): Member[] {
 }
 
 const memberColumns: readonly Column<Member>[] = [
-  [
-    'Member',
-    ({ path, isOptional }) => [h('code', path), isOptional && h('span.note', ' optional')],
-  ],
+  ['Field', ({ path, isOptional }) => [h('code', path), isOptional && h('span.note', ' optional')]],
   ['Value', ({ schema }) => drawMeaning(schema)],
 ];
 
 /** Nothing if the schema has no members of its own. */
 export function drawMembers(label: string, schema: Schema): Child {
   const members = listMembers(schema, '');
-  return members.length > 0 && table(`Members of ${label}`, memberColumns, members);
+  return members.length > 0 && table(`Fields of ${label}`, memberColumns, members);
 }
 
 export function drawSchema(name: string, schema: Schema): Child {

@@ -33,7 +33,7 @@ const challenge = parameter(
 );
 
 const approval = parameter(
-  "An administrator's signature for this orderer, in hex. With it the block is announced, which must succeed at all orderers that are left. Without it the block is appended",
+  "An administrator's signature for this orderer, in hex. With it, the block is only announced. When that has succeeded at all orderers that are left, a request without it appends the block",
   matching('^([0-9a-f]{2}){1,256}$'),
 );
 
@@ -89,7 +89,8 @@ export async function administrationRoutes(app: App): Promise<void> {
   app.post('/restart', {
     schema: {
       operationId: 'restartChannel',
-      summary: 'For operators: continue with a restart block that the administrators have signed',
+      summary:
+        'For operators: make a chain restart with a block that the administrators have signed',
       querystring: query({ approval }),
       body: binaryBody,
       response: returns('Restart'),
@@ -137,7 +138,7 @@ export async function administrationRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'getVotedBlocks',
       summary:
-        'For operators: the blocks that follow from the journal, and that a restart has to keep',
+        'For operators: the blocks that follow from the journal, and that a chain restart has to keep',
       response: returns('VotedBlocks'),
     },
     config: { role: 'operator' },
@@ -149,7 +150,7 @@ export async function administrationRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'checkVotedBlocks',
       summary:
-        'For operators: check or sign such blocks of any orderer, each preceded by its length',
+        'For operators: check or sign the blocks that follow from the journal of any orderer, each preceded by its length',
       querystring: query({ approvals }),
       body: binaryBody,
       response: returns('BlockVerdict'),
@@ -170,5 +171,5 @@ async function takeStep(administration: Administration, body: Uint8Array, isFrom
   const answer = await administration.takeRestartStep(Uint8Array.from(body), isFromPeer);
   return answer
     ? jsonResponse(answer, noStore)
-    : problem('config-invalid', 'The body is not a step of a restart.');
+    : problem('config-invalid', 'The body is not a step of a chain restart.');
 }

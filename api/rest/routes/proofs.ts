@@ -65,7 +65,7 @@ export async function proofRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'getCheckpoint',
       summary:
-        'Size and root of the log with all certified transactions, cosigned by a quorum (c2sp.org/tlog-checkpoint)',
+        'Log checkpoint: size and root of the log with all certified transactions, cosigned by a quorum (c2sp.org/tlog-checkpoint)',
       querystring: query({
         covers: enumParameter(
           '`local`: only the blocks of this orderer, without ruling out that more are certified',
@@ -141,7 +141,7 @@ const pageBytes = 32 << 10;
 const newestConfigs = new WeakMap<ChannelContext, VerifiedConfig>();
 
 /**
- * The configs from block 0 to the one in force, as a client verifies them, which also tells who has signed each restart.
+ * The configs from block 0 to the one in force, as a client verifies them, which also tells who has signed each chain restart.
  * They are read when the policy is first asked for, and each is verified once. Empty for a channel of Fabric, which has no log.
  */
 async function readVerifiedConfigs(

@@ -101,7 +101,8 @@ export async function transactionRoutes(app: App): Promise<void> {
   app.get('/transactions/by-key', {
     schema: {
       operationId: 'findTransactionByKey',
-      summary: 'The same for the transaction that was submitted with an idempotency key',
+      summary:
+        'Status, data or envelope of the transaction that was submitted with an idempotency key',
       querystring: query({ ...keyParameters, decode: decodeParameter }),
       response: returns('Transaction', octetStreamType),
     },

@@ -100,7 +100,7 @@ export async function openRestChannel(
   return { dependencies, calls: { pruneOldest: opened.pruneOldest, readSizing } };
 }
 
-/** Throws a FileError if the file is missing, or holds no block 0 or anchor. */
+/** Throws a FileError if the file is missing, or holds no block 0 or trust anchor. */
 export function readGenesisFile(file: string) {
   const bytes = readStoredFile(file, genesisRemedy);
   try {

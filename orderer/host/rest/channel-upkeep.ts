@@ -8,7 +8,7 @@ import { type FirstChannel, followList, type ListOptions } from './listed-channe
 type UpkeepOptions = Omit<ListOptions, 'signal'> & {
   /** Undefined while the first channel does not run, or is catching up. */
   readonly findFirst: () => ApiDependencies | undefined;
-  /** The block of the anchor with which this orderer has joined. Earlier lists are outdated. */
+  /** The block of the trust anchor with which this orderer has joined. Earlier lists are outdated. */
   readonly anchorBlock: number;
 };
 

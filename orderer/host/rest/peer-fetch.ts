@@ -84,7 +84,7 @@ export function keyFailureLogger(log: Log): (send: Fetch) => Fetch {
     if (response.status === 401)
       warn(
         url,
-        'status 401: neither its config nor a current proposal lists the key of this orderer',
+        'status 401: neither its config nor a current proposal of the consortium lists the key of this orderer',
       );
     return response;
   };
