@@ -1,34 +1,52 @@
 /**
- * Changes the channel config: signs a config update as administrator, submits it, and waits until
- * the orderers use it.
+ * Changes the config of a REST channel: checks the update, has it ordered, and waits until the orderers use it. The
+ * administrator of an owner's network and the members of a consortium differ only in how the update is signed.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { Failure } from '../../base/failure.ts';
+import { sleep } from '../../base/waits.ts';
 import { Client } from '../../client/client.ts';
-import type { VerifiedConfig } from '../../client/light/configs.ts';
-import { ProblemError } from '../../client/request.ts';
+import { descendsFrom, type VerifiedConfig } from '../../client/light/configs.ts';
+import { countOrderers } from '../../client/light/witnesses.ts';
+import { isRejection } from '../../client/request.ts';
+import { parseBlock } from '../../ledger/block.ts';
 import { administratorKeys } from '../../ledger/config/administrators.ts';
 import { identityPem } from '../../ledger/config/approval.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { checkProposedUpdate } from '../../ledger/updates/proposed-update.ts';
-import { type ConfigChange, configUpdate, validateUpdate } from '../../ledger/updates/update.ts';
+import { type ConfigChange, configUpdate } from '../../ledger/updates/update.ts';
+import { configsUpTo } from '../../ledger/verify/anchor.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { trustedBytes } from '../client/anchors.ts';
-import { type ChainSurvey, confirmChain, type SurveyOptions } from '../client/chain-survey.ts';
+import {
+  type ChainSurvey,
+  confirmChain,
+  type SurveyOptions,
+  surveyChain,
+} from '../client/chain-survey.ts';
+import { findProblem, requestFailure } from '../client/connection.ts';
 import { fetchChain } from '../network/health.ts';
 import { recordNewestConfig } from '../network/newest-config.ts';
+import { fileFailure } from '../terminal/file-errors.ts';
 import { Progress, pauseAfterPoll } from '../terminal/progress.ts';
-import { requireQuorum } from './quorum-check.ts';
-import { restVoters } from './rest-voters.ts';
+import { findQuorumProblem, requireQuorum } from './quorum-check.ts';
+import { type Membership, restVoters, type VoterRules } from './rest-voters.ts';
 
 /** Maximum time without a new block until an orderer that responds uses the new config. */
 const activationTimeoutMs = 60_000;
-/** How often an update is created again because another change was ordered first. */
-const attemptsMax = 5;
+/** Maximum time until an update is ordered. */
+const changeTimeoutMs = 60_000;
+/** The time that one orderer gets for an update, before the next one gets another. */
+const attemptMs = 5_000;
+const retryPauseMs = 200;
+/** Rejections after which a new envelope can succeed. */
+const passingCodes = ['config-outdated', 'identity-conflict', 'restart-too-soon'];
 /** The time for the last b orderers. They may be liars, which could report progress without end. */
 const lastOrderersMs = 5_000;
 
@@ -36,7 +54,7 @@ const lastOrderersMs = 5_000;
 export type ChannelAccess = {
   readonly urls: readonly string[];
   readonly adminKey: string;
-  /** True if the orderers run on other machines, so that new members may be unable to connect. */
+  /** True if the orderers run on other machines, so that new ones may be unable to connect. */
   readonly isRemote?: boolean;
   /** The folder in which the newest config is recorded. */
   readonly home?: string;
@@ -55,80 +73,123 @@ export async function fetchConfig(
   return (await confirmChain(urls, options)).config;
 }
 
-export const fetchConfigBlock = async (urls: readonly string[]): Promise<Uint8Array> =>
-  (await fetchConfig(urls)).bytes;
+/** A change of one channel, whoever signs it. */
+export type Change = VoterRules & {
+  readonly urls: readonly string[];
+  /** The trusted block 0 or anchor. Default: that of this machine. */
+  readonly genesis?: Uint8Array;
+  /** Signs the update that leads from this config to `next`. Undefined if the config has the change. */
+  sign(
+    config: VerifiedConfig,
+    options: { readonly timestampMs: number; readonly nonce: Uint8Array },
+  ): Promise<{ readonly envelope: Uint8Array; readonly next: Membership } | undefined>;
+};
+
+/** Throws a Failure if the orderers would reject the update. */
+async function signUpdate(change: Change, config: VerifiedConfig) {
+  const timestampMs = Date.now();
+  const update = await change.sign(config, { timestampMs, nonce: randomBytes(24) });
+  const rejection =
+    update && checkProposedUpdate(nodeCrypto, config.bytes, update.envelope, timestampMs);
+  if (rejection === undefined || passingCodes.includes(rejection.code)) return update;
+  throw new Failure('rejected', `Invalid config update: ${rejection.why}.`);
+}
+
+/** Changes nothing. Throws a Failure if the update would be rejected, could not be ordered, or would leave no quorum. */
+export async function checkUpdate(change: Change) {
+  const chain = await confirmChain(change.urls, change);
+  const update = await signUpdate(change, chain.config);
+  if (update !== undefined) await requireQuorum(restVoters(change, chain.config, update.next));
+  return { chain, update };
+}
 
 /**
- * Applies a change to the config in force. Resolves when every orderer that responds uses the new
- * config. New consenters must be running.
+ * Checks the change, and returns the config in force when the orderers that respond use it. Only a certified config
+ * counts as success, and no answer of an orderer. A faulty one can void an envelope by a new epoch, hold it back, or
+ * lie about it. So each attempt has a new envelope, for the next orderer.
  */
+export async function orderUpdate(change: Change): Promise<VerifiedConfig> {
+  let { chain, update } = await checkUpdate(change);
+  const submitted: Uint8Array[] = [];
+  const rejecting = new Set<string>();
+  const progress = new Progress(changeTimeoutMs);
+  while (update !== undefined) {
+    const { config, answers, urls } = chain;
+    if (progress.hasTimedOut) {
+      const problem = await findQuorumProblem(restVoters(change, config, update.next));
+      throw new Failure(
+        'timeout',
+        `The change of channel "${config.channel}" is not ordered yet, and may still take effect. ${problem ?? 'Run the same command again to finish it.'}`,
+      );
+    }
+    progress.showStandstill(`Waiting until channel "${config.channel}" orders the change.`);
+    const url = urls[submitted.length % urls.length]!;
+    submitted.push(update.envelope);
+    const problem = await new Client({ orderers: [url], retryMs: 0 })
+      .submit(update.envelope, { signal: AbortSignal.timeout(attemptMs) })
+      .then(() => undefined, findProblem);
+    if (isRejection(problem) && !passingCodes.includes(problem.code)) {
+      rejecting.add(url);
+      const refusals = answers.filter(({ source }) => rejecting.has(source.url));
+      const isFinal = countOrderers(refusals, config) >= config.faultModel.quorum;
+      if (isFinal || refusals.length === answers.length) throw problem;
+    }
+    if (problem !== undefined || submitted.length > 1) await sleep(retryPauseMs);
+    chain = await readOn(chain);
+    const isOrdered = configsUpTo(chain.config)
+      .filter(({ block }) => block > config.block)
+      .some(({ bytes }) => submitted.some((each) => equalBytes(each, parseBlock(bytes)!.data[0]!)));
+    update = isOrdered ? undefined : await signUpdate(change, chain.config);
+  }
+  await waitUntilActive(chain);
+  return chain.config;
+}
+
+/** A member that has removed itself may read only its own orderer. A quorum has certified what that one shows. */
+async function readOn(chain: ChainSurvey): Promise<ChainSurvey> {
+  const genesis = trustedBytes(chain.root);
+  const later = await confirmChain(chain.urls, { genesis })
+    .catch(() => surveyChain(chain.urls, genesis))
+    .catch(() => chain);
+  return descendsFrom(later.config, chain.config) ? later : chain;
+}
+
+const signedByAdministrator = (
+  { urls, adminKey, isRemote }: ChannelAccess,
+  createChange: CreateChange,
+): Change => ({
+  urls,
+  isReachable: () => !isRemote,
+  async sign(config, options) {
+    requireOwner(config);
+    const change = await createChange(config);
+    if (change === undefined) return undefined;
+    const administrator = findAdministrator(config, adminKey);
+    const { consenters = config.consenters, settings } = change;
+    const faultModel = faultModelOf(
+      settings?.faultModel ?? config.faultModel.name,
+      consenters.length,
+    );
+    const envelope = configUpdate(nodeCrypto, config.bytes, change, [administrator], options);
+    return { envelope, next: { consenters, faultModel } };
+  },
+});
+
+/** `checkUpdate` for the administrator. `stopping`: an orderer that is stopped before the change. */
+export const checkChange = (access: ChannelAccess, createChange: CreateChange, stopping?: number) =>
+  checkUpdate({ ...signedByAdministrator(access, createChange), stopping });
+
+/** `orderUpdate` for the administrator. New consenters must be running. */
 export async function changeConfig(
   access: ChannelAccess,
   createChange: CreateChange,
 ): Promise<void> {
-  await submitChange(access, createChange);
-  const { home, urls } = access;
-  if (home === undefined) return;
+  const config = await orderUpdate(signedByAdministrator(access, createChange));
+  if (access.home === undefined) return;
   // A failure to record the config is only a warning, because the change is in force.
-  await fetchConfigBlock(urls)
-    .then((block) => recordNewestConfig(home, block))
-    .catch(({ message }: Error) => console.error(`The new config was not recorded: ${message}`));
-}
-
-async function submitChange(access: ChannelAccess, createChange: CreateChange): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    const update = await checkChange(access, createChange);
-    if (update === undefined) return;
-    const { envelope, chain } = update;
-    const client = new Client({
-      orderers: chain.urls,
-      trust: { crypto: nodeCrypto, genesis: trustedBytes(chain.root) },
-      // Only a certified result counts here.
-      onDoubt: () => {},
-    });
-    try {
-      const { block, status } = await client.submit(envelope);
-      if (status === 'certified') return await waitUntilActive(chain, Number(block?.number));
-    } catch (error) {
-      const isOutdated = error instanceof ProblemError && error.code === 'config-outdated';
-      if (isOutdated && attempt < attemptsMax) continue;
-      throw error;
-    }
-    // An earlier update with the same change may have been ordered instead.
-    if ((await createChange(await fetchConfig(access.urls))) === undefined) return;
-    throw new Failure(
-      'timeout',
-      'The change is under way: it was submitted, but not ordered yet, and may still take effect. `verbatim status` shows whether a quorum is running. Run the same command again to finish the change.',
-    );
-  }
-}
-
-/**
- * Signs the update, if the config needs one. Throws a Failure if it would be rejected, or could not be
- * ordered, or would leave too few running orderers. `stopping`: an orderer that is stopped before it.
- */
-export async function checkChange(
-  access: ChannelAccess,
-  createChange: CreateChange,
-  stopping?: number,
-): Promise<{ readonly envelope: Uint8Array; readonly chain: ChainSurvey } | undefined> {
-  const chain = await confirmChain(access.urls);
-  const [config, current] = [chain.config, chain.config.bytes];
-  requireOwner(config);
-  const change = await createChange(config);
-  if (change === undefined) return undefined;
-  const administrator = findAdministrator(config, access.adminKey);
-  const options = { timestampMs: Date.now(), nonce: randomBytes(24) };
-  const envelope = configUpdate(nodeCrypto, current, change, [administrator], options);
-  const update = [nodeCrypto, current, envelope, options.timestampMs] as const;
-  const verdict = checkProposedUpdate(...update) ?? validateUpdate(...update);
-  if (verdict.kind === 'rejected')
-    throw new Failure('rejected', `Invalid config update: ${verdict.why}.`);
-  const { urls, isRemote = false } = access;
-  const next = change.consenters ?? config.consenters;
-  const voters = restVoters(urls, { config, next, stopping, isRemote });
-  await requireQuorum(config.faultModel, verdict.config.faultModel, voters);
-  return { envelope, chain };
+  await recordNewestConfig(access.home, config).catch(({ message }: Error) =>
+    console.error(`The new config was not recorded: ${message}`),
+  );
 }
 
 /** The key in this file, and its successor while `network administrator replace` is unfinished. */
@@ -171,8 +232,9 @@ export const findAdministratorKey = (config: ChannelConfig, pem: string) =>
     ({ identity }) => publicKeyId(identityPem(identity)) === publicKeyId(pem),
   );
 
-/** Waits until the orderers that respond use the config of this block. */
-export async function waitUntilActive({ urls, config }: ChainSurvey, block: number): Promise<void> {
+/** Waits until the orderers that respond use this config. */
+async function waitUntilActive({ urls, config }: ChainSurvey): Promise<void> {
+  const { block } = config;
   const lagging = new Set(urls);
   const startMs = performance.now();
   let endMs = Number.POSITIVE_INFINITY;
@@ -192,4 +254,19 @@ export async function waitUntilActive({ urls, config }: ChainSurvey, block: numb
     lagging.delete(url);
   };
   await Promise.all(urls.map(waitFor));
+}
+
+/** Works on one channel after the other. A failure names its channel, unless that is the first. */
+export async function inEach<Channel extends { readonly name: string | undefined }>(
+  channels: readonly Channel[],
+  work: (channel: Channel) => Promise<unknown>,
+): Promise<void> {
+  for (const channel of channels) {
+    await work(channel).catch((error) => {
+      const failure = fileFailure(requestFailure(error));
+      if (failure instanceof Failure && channel.name !== undefined)
+        failure.message = `Channel "${channel.name}": ${failure.message}`;
+      throw failure;
+    });
+  }
 }

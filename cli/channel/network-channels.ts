@@ -12,7 +12,6 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FaultModelName, faultModelOf, liarsMax } from '../../ledger/fault-model.ts';
 import { configsUpTo } from '../../ledger/verify/anchor.ts';
 import { readAnchorFile } from '../client/anchors.ts';
-import type { SurveyOptions } from '../client/chain-survey.ts';
 import { channelInUrls, readTrustedGenesis } from '../client/connection.ts';
 import type { Responder } from '../client/responders.ts';
 import { writeDurably } from '../machine/durable-files.ts';
@@ -31,7 +30,14 @@ import {
 } from '../network/versions.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { accessTo, type Survey } from './administration.ts';
-import { fetchConfig, requireOwner } from './config-change.ts';
+import {
+  type CreateChange,
+  changeConfig,
+  checkChange,
+  fetchConfig,
+  inEach,
+  requireOwner,
+} from './config-change.ts';
 import { type NamedCounters, withNamedCounters, withRunningCounters } from './counters.ts';
 import { counterSourceOf, nameCounters } from './rest-counters.ts';
 import { findClientKey, requireOwnRules } from './writers.ts';
@@ -112,15 +118,23 @@ export async function fetchFurtherChannels(survey: Survey): Promise<string[]> {
   );
 }
 
-/** The configs in force: that of the first channel, and those of the `further` ones. */
-export async function fetchConfigs(
-  survey: Survey,
-  further: readonly string[],
-  options?: SurveyOptions,
-): Promise<ChannelConfig[]> {
+/** The configs in force, beginning with that of the first channel. */
+export async function fetchConfigs(survey: Survey): Promise<ChannelConfig[]> {
   const configs = [survey.config];
-  for (const name of further) configs.push(await fetchConfig(accessTo(survey, name).urls, options));
+  for (const name of await fetchFurtherChannels(survey))
+    configs.push(await fetchConfig(accessTo(survey, name).urls));
   return configs;
+}
+
+/** The access to the `further` channels, and then to the first: while that one is unchanged, a command is unfinished. */
+export const accessToAll = (survey: Survey, further: readonly string[]) =>
+  [...further, undefined].map((name) => ({ ...accessTo(survey, name), name }));
+
+/** Checks the change in every channel, and returns the function that makes it. */
+export async function prepareChange(survey: Survey, createChange: CreateChange) {
+  const channels = accessToAll(survey, await fetchFurtherChannels(survey));
+  await inEach(channels, (access) => checkChange(access, createChange));
+  return () => inEach(channels, (access) => changeConfig(access, createChange));
 }
 
 /** Block 0 of a further channel. It is never fetched from an orderer, which could forge it. */

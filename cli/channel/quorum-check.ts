@@ -1,4 +1,7 @@
-/** Checks that a quorum votes on a change of a channel config, and that one will vote after it, for both kinds of network. */
+/**
+ * The one check that a quorum votes on a change of a channel config, and that one will vote after it. It serves an
+ * owner, a consortium and Fabric, which differ only in how they find out who votes.
+ */
 
 import { Failure } from '../../base/failure.ts';
 import type { FaultModel } from '../../ledger/fault-model.ts';
@@ -17,6 +20,9 @@ export type VoterCount = {
 
 /** What differs between the kinds of network. */
 export type Voters = {
+  /** The fault models of the config in force, and of the next one. */
+  readonly before: FaultModel;
+  readonly after: FaultModel;
   /** Time for the orderers to connect and to agree on a primary, as after the previous change. */
   readonly timeoutMs: number;
   count(): Promise<VoterCount>;
@@ -24,25 +30,19 @@ export type Voters = {
   readonly isStarting?: () => Promise<boolean>;
 };
 
-/** Throws a Failure unless the voters are a quorum of the model `before`, and will be one of the model `after`. */
-export async function requireQuorum(
-  before: FaultModel,
-  after: FaultModel,
-  voters: Voters,
-): Promise<void> {
-  const findProblem = async (): Promise<string | undefined> => {
-    const count = await voters.count();
-    const explain = (problem: string): string => [problem, ...count.remedies].join(' ');
-    if (count.before < before.quorum)
-      return explain(
-        `${count.before} of ${before.n} orderers can vote on the change, and ${before.quorum} are needed.`,
-      );
-    if (count.after < after.quorum)
-      return explain(
-        `After the change ${count.after} of ${after.n} orderers would be sure to vote, and ${after.quorum} are needed to order transactions.`,
-      );
-    return count.problem;
-  };
-  const problem = await waitOut(voters.timeoutMs, findProblem, voters);
+/** Asks once. Undefined if the voters are a quorum before the change, and after it. */
+export async function findQuorumProblem({ before, after, count }: Voters) {
+  const voters = await count();
+  let { problem } = voters;
+  if (voters.before < before.quorum)
+    problem = `${voters.before} of ${before.n} orderers can vote on the change, and ${before.quorum} are needed.`;
+  else if (voters.after < after.quorum)
+    problem = `After the change ${voters.after} of ${after.n} orderers would be sure to vote, and ${after.quorum} are needed to order transactions.`;
+  return problem && [problem, ...voters.remedies].join(' ');
+}
+
+/** Throws a Failure if such a problem remains until the timeout. */
+export async function requireQuorum(voters: Voters): Promise<void> {
+  const problem = await waitOut(voters.timeoutMs, () => findQuorumProblem(voters), voters);
   if (problem !== undefined) throw new Failure('failed', `${problem} The channel was not changed.`);
 }

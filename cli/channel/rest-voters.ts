@@ -2,39 +2,47 @@
 import type { MemberJson } from '../../api/formats/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import type { FaultModel } from '../../ledger/fault-model.ts';
 import { describeMissingKey, fetchInstallations, holdsKey } from '../client/installations.ts';
 import { findResponders, type Responder, urlsOf } from '../client/responders.ts';
 import { fetchHealth, notReadyReasons } from '../network/health.ts';
 import { watchStarts } from '../network/starting-orderers.ts';
 import type { VoterCount, Voters } from './quorum-check.ts';
 
-export type PlannedChange = {
-  readonly config: ChannelConfig;
-  readonly next: readonly ConsenterEntry[];
+export type VoterRules = {
+  readonly urls: readonly string[];
   /** An orderer that will be stopped before the change. */
-  readonly stopping: number | undefined;
-  /** True if a new member runs on another machine, so that the others may be unable to connect to it. */
-  readonly isRemote: boolean;
+  readonly stopping?: number | undefined;
+  /** True if the orderer with this new key runs here. The others may be unable to connect to one on another machine. */
+  isReachable(consenter: ConsenterEntry): boolean;
 };
 
-export function restVoters(urls: readonly string[], change: PlannedChange): Voters {
-  const { consenters } = change.config;
+export type Membership<Entry = ConsenterEntry> = {
+  readonly faultModel: FaultModel;
+  readonly consenters: readonly Entry[];
+};
+
+export function restVoters(rules: VoterRules, config: ChannelConfig, next: Membership): Voters {
   const isStarting = watchStarts();
   let responders: readonly Responder[] = [];
   return {
+    before: config.faultModel,
+    after: next.faultModel,
     timeoutMs: 5_000,
     async count() {
-      responders = await findResponders(urls, change.config);
-      return countVoters(responders, change);
+      responders = await findResponders(rules.urls, config);
+      return countVoters(responders, rules, config, next.consenters);
     },
     isStarting: () =>
-      isStarting(consenters.flatMap((member) => urlsOf(member, responders, change.config))),
+      isStarting(config.consenters.flatMap((each) => urlsOf(each, responders, config))),
   };
 }
 
 async function countVoters(
   responders: readonly Responder[],
-  { config, next, stopping, isRemote }: PlannedChange,
+  { stopping, isReachable }: VoterRules,
+  config: ChannelConfig,
+  next: readonly ConsenterEntry[],
 ): Promise<VoterCount> {
   const { consenters: current, faultModel } = config;
   const view = witnessedView(responders, config);
@@ -43,30 +51,48 @@ async function countVoters(
   const absent = current
     .map(({ id }) => id)
     .filter((id) => !view.some((member) => member.id === id && member.connected));
+  // An orderer that responds is not lost, even if the others have no connection to it.
+  const silent = absent.filter((id) => !responders.some((found) => found.id === id));
+  const cutOff = absent.filter((id) => !silent.includes(id));
   const remedies = [
-    ...(absent.length > 0 ? [`Start ${absent.join(', ')} first.`] : []),
+    ...(silent.length > 0 ? [`Start ${silent.join(', ')} first.`] : []),
+    ...cutOff.map(
+      (id) =>
+        `Orderer ${id} runs, but the others have no connection to it. Check that they reach its transport port.`,
+    ),
     ...members
       .filter((member) => member.connected && !isVoting(member))
       .map(({ id, notReady = [] }) => [`Orderer ${id} does not vote.`, ...notReady].join(' ')),
   ];
-  // An orderer that responds is not lost, even if the others have no connection to it.
-  const silent = absent.filter((id) => !responders.some((found) => found.id === id));
-  if (responders.length > 0 && current.length - silent.length < faultModel.quorum)
+  const restart = config.consortium ? 'consortium propose restart' : 'network restart';
+  const recovering = view.filter(({ role }) => role === 'recovering');
+  if (current.length - recovering.length < faultModel.quorum)
     remedies.push(
-      `If the orderers ${silent.join(', ')} are lost for good, \`verbatim network restart --replace ${silent.join(' ')}\` continues without them, and gives up the blocks that only they have.`,
+      `Too many orderers have lost their votes, so the channel needs a chain restart: \`verbatim ${restart}\`.`,
     );
+  else if (responders.length > 0 && current.length - silent.length < faultModel.quorum)
+    remedies.push(
+      `If the orderers ${silent.join(', ')} are lost for good, \`verbatim ${restart} ${config.consortium ? '<new cards>' : `--replace ${silent.join(' ')}`}\` continues without them, and gives up the blocks that only they have.`,
+    );
+
   // Each config begins an epoch, in which an orderer reads its key from the folder again.
   const installations = await fetchInstallations(responders);
+  const newcomers = next.filter(
+    ({ identity }) => !current.some((each) => each.identity === identity),
+  );
   const nextVoters = next.filter((member) => {
-    const previous = current.find(({ id }) => id === member.id);
-    const isNewKey = previous?.identity !== member.identity;
-    if (!voters.includes(member.id)) return isNewKey && !isRemote;
+    const isNewKey = newcomers.includes(member);
+    if (!voters.includes(member.id)) return isNewKey && isReachable(member);
     const installation = installations.find(({ id }) => id === member.id);
-    if (installation === undefined) return !isNewKey || !isRemote;
+    if (installation === undefined) return !isNewKey || isReachable(member);
     if (holdsKey(installation, member)) return true;
     remedies.push(`Orderer ${member.id} lacks its key: ${describeMissingKey(installation)}.`);
     return false;
   });
+  if (config.consortium && !newcomers.every(isReachable))
+    remedies.push(
+      'A new orderer counts if it applies the proposal itself, with `verbatim consortium join`.',
+    );
   const health = await Promise.all(responders.map(({ url }) => fetchHealth(url)));
   const withoutQuorum = health.filter((state) => state?.checks['quorum']?.status !== 'pass');
   const seesQuorum = health.length - withoutQuorum.length >= witnessCount(responders, config);
@@ -100,12 +126,10 @@ function isVoting({
 const mayHaveOtherChain = ({ notReady = [], notReadyCodes }: MemberJson): boolean =>
   notReadyCodes?.includes('history') ?? notReady.length > 0;
 
-type Membership = Pick<ChannelConfig, 'faultModel'> & {
-  readonly consenters: readonly Pick<ConsenterEntry, 'id'>[];
-};
+type Numbers = Membership<{ readonly id: number }>;
 
 /** b+1 matching reports include one from a correct orderer. If fewer orderers are reachable, all of them must agree. */
-const witnessCount = (responders: readonly Responder[], { faultModel }: Membership): number =>
+const witnessCount = (responders: readonly Responder[], { faultModel }: Numbers): number =>
   Math.max(1, Math.min(faultModel.b + 1, responders.length));
 
 /**
@@ -113,10 +137,7 @@ const witnessCount = (responders: readonly Responder[], { faultModel }: Membersh
  * quorum are asked, because one that is cut off from the others still reports itself as voting. If too few see
  * a quorum, the result has none either.
  */
-function witnessedView(
-  responders: readonly Responder[],
-  config: Membership,
-): readonly MemberJson[] {
+function witnessedView(responders: readonly Responder[], config: Numbers): readonly MemberJson[] {
   const needed = witnessCount(responders, config);
   const countVoting = (view: readonly MemberJson[]): number => view.filter(isVoting).length;
   const views = listViews(responders, config).sort((a, b) => countVoting(b) - countVoting(a));
@@ -133,7 +154,7 @@ function witnessedView(
  * What each responder reports of each consenter. Only a member itself can see that it has another chain, so
  * its own report replaces those of the others in that case.
  */
-function listViews(responders: readonly Responder[], { consenters }: Membership): MemberJson[][] {
+function listViews(responders: readonly Responder[], { consenters }: Numbers): MemberJson[][] {
   const ownReports = responders.flatMap(({ id, cluster }) =>
     cluster.members.filter((member) => member.id === id && mayHaveOtherChain(member)),
   );
@@ -144,7 +165,7 @@ function listViews(responders: readonly Responder[], { consenters }: Membership)
 }
 
 /** Ids of the members that vote. */
-export const findVoters = (responders: readonly Responder[], config: Membership): number[] =>
+export const findVoters = (responders: readonly Responder[], config: Numbers): number[] =>
   witnessedView(responders, config)
     .filter(isVoting)
     .map(({ id }) => id);

@@ -47,7 +47,7 @@ function requireList(config: ChannelConfig): void {
   if (config.settings.writers === 'listed') return;
   throw new Failure(
     'failed',
-    'The channel accepts transactions of anyone already, and has no list of writers. `verbatim network settings writers=listed` starts one.',
+    `The channel accepts transactions of anyone already, and has no list of writers. \`verbatim ${config.consortium ? 'consortium propose' : 'network'} settings writers=listed\` starts one.`,
   );
 }
 

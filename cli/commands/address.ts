@@ -7,14 +7,12 @@ import { Failure } from '../../base/failure.ts';
 import { type Addresses, addressesError } from '../../ledger/config/addresses.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import {
-  accessTo,
   administer,
   findEndpoints,
   type Survey,
   surveyNetwork,
 } from '../channel/administration.ts';
-import { changeConfig } from '../channel/config-change.ts';
-import { fetchFurtherChannels } from '../channel/network-channels.ts';
+import { prepareChange } from '../channel/network-channels.ts';
 import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
 import { recordAddresses, setAddresses } from '../members/addresses.ts';
 import { mostFrequent } from '../members/remote-settings.ts';
@@ -87,17 +85,17 @@ async function publishAddresses(survey: Survey): Promise<void> {
       `The orderers report no usable addresses of orderer ${id}: ${error}. They must not use shared memory, and this command needs the role operator.`,
     );
   };
-  for (const name of [...(await fetchFurtherChannels(survey)), undefined])
-    await changeConfig(accessTo(survey, name), ({ consenters, settings }) => {
-      if (!settings.hardened)
-        throw new Failure(
-          'failed',
-          `Only a hardened channel lists addresses. Run ${restRemedy(name)} first.`,
-        );
-      const listed = consenters.map((each) => ({
-        ...each,
-        addresses: each.addresses ?? addressesOf(each.id),
-      }));
-      return consenters.every(({ addresses }) => addresses) ? undefined : { consenters: listed };
-    });
+  const change = await prepareChange(survey, ({ channel, consenters, settings }) => {
+    if (!settings.hardened)
+      throw new Failure(
+        'failed',
+        `Only a hardened channel lists addresses. Run ${restRemedy(channel)} first.`,
+      );
+    const listed = consenters.map((each) => ({
+      ...each,
+      addresses: each.addresses ?? addressesOf(each.id),
+    }));
+    return consenters.every(({ addresses }) => addresses) ? undefined : { consenters: listed };
+  });
+  await change();
 }

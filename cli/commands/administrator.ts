@@ -3,13 +3,14 @@ import { Command } from 'commander';
 import { administratorKeys } from '../../ledger/config/administrators.ts';
 import { identityPem } from '../../ledger/config/approval.ts';
 import {
+  type Administration,
   administer,
   openAdministration,
   type Survey,
   surveyNetwork,
 } from '../channel/administration.ts';
 import { requireOwner } from '../channel/config-change.ts';
-import { fetchConfigs, fetchFurtherChannels } from '../channel/network-channels.ts';
+import { fetchConfigs } from '../channel/network-channels.ts';
 import { fingerprintOf, requireOwnRules } from '../channel/writers.ts';
 import { replaceAdministrator, setSpare } from '../members/administrator-keys.ts';
 import { exampleHelp, printJson, printTable } from '../terminal/output.ts';
@@ -19,18 +20,24 @@ import { readPublicKey } from './writers.ts';
 const anchorAdvice =
   'Give clients a new anchor (`verbatim get anchor`): a former key can fool those that trust an earlier config.';
 
+/** Fabric's channels and those of a consortium have no such keys. */
+async function surveyOwnNetwork(administration: Administration): Promise<Survey> {
+  const survey = await surveyNetwork(administration);
+  requireOwnRules(survey.config);
+  requireOwner(survey.config);
+  return survey;
+}
+
 const withSurvey = <T>(key: string | undefined, change: (survey: Survey) => Promise<T>) =>
-  administer(key, async (administration) => change(await surveyNetwork(administration)));
+  administer(key, async (administration) => change(await surveyOwnNetwork(administration)));
 
 const list = new Command('list')
   .description('list the keys of the administrator in each channel')
   .option('--json', 'print JSON')
   .addHelpText('after', exampleHelp('verbatim network administrator list'))
   .action(async ({ json }) => {
-    const survey = await surveyNetwork(await openAdministration());
-    requireOwnRules(survey.config);
-    requireOwner(survey.config);
-    const configs = await fetchConfigs(survey, await fetchFurtherChannels(survey));
+    const survey = await surveyOwnNetwork(await openAdministration());
+    const configs = await fetchConfigs(survey);
     const rows = configs.flatMap((config) =>
       administratorKeys(config).map(({ identity, isSpare }) => ({
         channel: config.channel,

@@ -4,12 +4,11 @@ import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { configsUpTo } from '../../client/light/configs.ts';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { accessTo, administer, type Survey, surveyNetwork } from '../channel/administration.ts';
-import { changeConfig, checkChange, fetchConfig } from '../channel/config-change.ts';
+import { administer, type Survey, surveyNetwork } from '../channel/administration.ts';
+import { fetchConfig } from '../channel/config-change.ts';
 import { type ChannelFit, fitChannel, writeLimit } from '../channel/disk-limit.ts';
 import { confirmFinalChanges, describeFinalChanges } from '../channel/final-changes.ts';
-import { fetchConfigs, fetchFurtherChannels } from '../channel/network-channels.ts';
+import { fetchConfigs, prepareChange } from '../channel/network-channels.ts';
 import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
 import { findNetwork } from '../network/home.ts';
 import { ask, onEach } from '../ssh/connection.ts';
@@ -41,7 +40,7 @@ export const limitCommand = changeCommand('limit')
   .action((gigabytes, { key, yes }) =>
     administer(key, async (administration) => {
       const survey = await surveyNetwork(administration);
-      const configs = await fetchConfigs(survey, await fetchFurtherChannels(survey));
+      const configs = await fetchConfigs(survey);
       const limit = { bytes: gigabytes * 1e9, channelCount: configs.length };
       const fits = configs.map((config) => fitChannel(config, limit));
       if (survey.config.consortium === undefined) await limitAll(survey, fits, gigabytes, yes);
@@ -55,16 +54,13 @@ async function limitAll(
   gigabytes: number,
   isConfirmed: boolean | undefined,
 ): Promise<void> {
-  const changes = fits.map(({ config: { channel } }, index) => ({
-    access: accessTo(survey, index === 0 ? undefined : channel),
-    // From the config that is in force when it is submitted.
-    create(config: ChannelConfig) {
-      const limit = { bytes: gigabytes * 1e9, channelCount: fits.length };
-      const settings = fitChannel(config, limit).change;
-      return settings && { settings };
-    },
-  }));
-  for (const { access, create } of changes) await checkChange(access, create);
+  const change = await prepareChange(survey, (config) => {
+    const settings = fitChannel(config, {
+      bytes: gigabytes * 1e9,
+      channelCount: fits.length,
+    }).change;
+    return settings && { settings };
+  });
   await confirmFinalChanges(
     fits.flatMap(({ config, change = {} }) =>
       describeFinalChanges(config.channel, config.settings, change),
@@ -73,7 +69,7 @@ async function limitAll(
   );
   // The limit comes first, so that the files that the new configs begin are small.
   const elsewhere = await limitOrderers(survey, gigabytes);
-  for (const { access, create } of changes) await changeConfig(access, create);
+  await change();
   console.log(fits.flatMap(({ notes }) => notes).join('\n'));
   console.log(
     elsewhere.length === 0

@@ -4,7 +4,7 @@ import { Failure } from '../../base/failure.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
 import type { ChannelTerms } from '../../ledger/consortium/terms.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
-import { findFingerprint } from '../channel/writers.ts';
+import { findFingerprint, withoutKey, withWriter } from '../channel/writers.ts';
 import { applyProposal } from '../consortium/apply.ts';
 import { approveChange } from '../consortium/approve.ts';
 import * as changes from '../consortium/changes.ts';
@@ -143,16 +143,25 @@ const addWriter = proposingForChannel('add', 'let a key submit', 'writers add sh
   .addOption(mspOption())
   .action((file, flags) => {
     const writer = serializedIdentity(flags.msp, readPublicKey(file));
-    return proposeForOne(flags, (config) => changes.addWriter(config, writer));
+    return proposeForOne(flags, (config) =>
+      changes.changeWriters(config, (listed) => withWriter(listed, writer)),
+    );
   });
 
 const removeWriter = proposingForChannel('remove', 'shut a key out', 'writers remove shop.pub')
   .argument('<writer>', 'file with its key or certificate, or 8 to 64 digits of its fingerprint')
   .action((name, flags) => {
     const prefix = readFingerprint(name);
-    return proposeForOne(flags, (config) =>
-      changes.removeWriter(config, findFingerprint(config, prefix)),
-    );
+    return proposeForOne(flags, (config) => {
+      const fingerprint = findFingerprint(config, prefix);
+      const terms = changes.changeWriters(config, (listed) =>
+        withoutKey(listed, fingerprint, true),
+      );
+      if (terms.length > 0) return terms;
+      throw new Error(
+        "that key is an orderer's, or in a member's card, and leaves only with that card",
+      );
+    });
   });
 
 const writers = new Command('writers')

@@ -29,6 +29,20 @@ export const nonceFor = (configs: readonly VerifiedConfig[]): Uint8Array =>
 export const refusal = (why: string): Failure =>
   new Failure('rejected', `The proposal is refused: ${why}.`);
 
+export const formatTime = (timeMs: number): string =>
+  `${new Date(timeMs).toISOString().slice(0, 16).replace('T', ' at ')} UTC`;
+
+/** For a proposal that was valid, and can no longer take effect. */
+export const lapsed = (why: string): Failure =>
+  refusal(
+    `${why}. Make it again with the same command, and have the new file approved: approvals count only for their own proposal`,
+  );
+
+export const expired = (expiresMs: number, nowMs: number): Failure =>
+  lapsed(
+    `it expired on ${formatTime(expiresMs)}, and the clock of this machine shows ${formatTime(nowMs)}`,
+  );
+
 /** Throws a Failure if a config is forged, or of another chain. `anchorFiles` replace the anchors of this machine. */
 export function followChains(proposal: Proposal, anchorFiles: readonly string[] = []): Chain[] {
   const given = anchorFiles.map((file) => readAnchorFile(file));
@@ -65,7 +79,7 @@ function findFurtherRoot(first: Chain, genesis: VerifiedConfig, anchor?: Verifie
   const { consortium } = first.config;
   if (consortium === undefined) return anchor;
   if (!consortium.channels.some((listed) => equalBytes(listed.genesis, genesis.hash)))
-    throw refusal(
+    throw lapsed(
       `it is outdated or for another chain, because the network does not list its channel ${genesis.channel}`,
     );
   if (anchor && equalBytes(genesisOf(anchor).hash, genesis.hash)) return anchor;

@@ -3,6 +3,7 @@
  * mends channels that have come to differ. Each function throws an Error with the cause if the change is impossible.
  */
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { membersMin } from '../../ledger/config/consortium.ts';
 import { type ChannelSettings, completeSettings } from '../../ledger/config/settings.ts';
 import {
@@ -14,10 +15,9 @@ import {
 import type { Card } from '../../ledger/consortium/card.ts';
 import { encodeChannelTerms } from '../../ledger/consortium/channel-terms.ts';
 import { type ChannelTerms, changeOf, foundingOf } from '../../ledger/consortium/terms.ts';
-import { describeCreator } from '../../ledger/creator.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import { canonicalPem } from '../../ledger/public-key.ts';
+import type { ConfigChange } from '../../ledger/updates/update.ts';
 import { idsUpTo, requireRemovable } from '../machine/orderer-ids.ts';
 import { isFastPathDefault } from '../network/fast-path.ts';
 import { genesisOf } from './chains.ts';
@@ -164,24 +164,16 @@ export function removeChannel(first: VerifiedConfig, name: string): ChannelTerms
   return [changeOf(first, { ...agreed, channels })];
 }
 
-export function addWriter(config: VerifiedConfig, writer: Uint8Array): ChannelTerms[] {
+/** Edits the list as an owner would. The keys of the members' own cards are not part of it. */
+export function changeWriters(
+  config: VerifiedConfig,
+  edit: (config: ChannelConfig) => ConfigChange | undefined,
+) {
   if (config.settings.writers === 'anyone') return [];
-  return changeEach([config], (agreed) =>
-    agreed.writers.some((listed) => equalBytes(listed, writer))
-      ? agreed
-      : { ...agreed, writers: [...agreed.writers, writer] },
-  );
-}
-
-export function removeWriter(config: VerifiedConfig, fingerprint: string): ChannelTerms[] {
-  const isKept = (writer: Uint8Array) =>
-    describeCreator(nodeCrypto.sha256, writer).fingerprint !== fingerprint;
-  const terms = changeEach([config], (agreed) => ({
+  return changeEach([config], (agreed) => ({
     ...agreed,
-    writers: agreed.writers.filter(isKept),
+    writers: edit({ ...config, writers: agreed.writers })?.writers ?? agreed.writers,
   }));
-  if (terms.length > 0) return terms;
-  throw new Error("that key is an orderer's, or in a member's card, and leaves only with that one");
 }
 
 export function changeSettings(config: VerifiedConfig, settings: Partial<ChannelSettings>) {

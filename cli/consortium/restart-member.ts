@@ -10,7 +10,7 @@ import { approvalBytes } from '../../ledger/consortium/approvals.ts';
 import { equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
 import { generalRisks } from '../../orderer/restart/operator/procedure.ts';
 import type { SignedRestart } from '../restart/signed-restart.ts';
-import { type Chain, refusal } from './chains.ts';
+import { type Chain, formatTime, refusal } from './chains.ts';
 import { findStatedBlocks, type StatedBlock, signingOf, withSignature } from './restart-parts.ts';
 import {
   describeTerms,
@@ -23,7 +23,6 @@ import {
   requireUnexpired,
 } from './restart-terms.ts';
 import type { MemberSigner } from './signer.ts';
-import { formatTime } from './wording.ts';
 
 export type Approver = {
   readonly signer: MemberSigner;

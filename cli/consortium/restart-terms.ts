@@ -23,9 +23,9 @@ import type {
   ChannelSurvey,
   Member,
 } from '../../orderer/restart/operator/survey-types.ts';
-import { type Chain, nonceFor, refusal } from './chains.ts';
+import { type Chain, expired, formatTime, lapsed, nonceFor, refusal } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';
-import { formatTime, listNames } from './wording.ts';
+import { listNames } from './wording.ts';
 
 /** `shown` is the config on which the restart was proposed. */
 export type StoppedChain = Chain & { readonly challenges: readonly string[] };
@@ -181,7 +181,7 @@ export function requireConfirmed(terms: RestartTerms): void {
 
 /** Only the beginning of a restart has a deadline, because one that has begun must be finished. */
 export function requireUnexpired({ expiresMs }: RestartTerms, nowMs: number): void {
-  if (nowMs > expiresMs) throw refusal(`it expired on ${formatTime(expiresMs)}`);
+  if (nowMs > expiresMs) throw expired(expiresMs, nowMs);
 }
 
 /** Throws a Failure unless the terms still mean the same under this later config. */
@@ -192,9 +192,9 @@ export function requireCurrent({ cards }: RestartTerms, { shown }: Chain, config
   if (first?.history !== shown.history)
     throw refusal(`the orderers of ${shown.channel} lack its config ${toHex(shown.hash)}`);
   if (later.some(({ isRestart }) => isRestart))
-    throw refusal(`it is outdated, because ${shown.channel} has been restarted since`);
+    throw lapsed(`it is outdated, because ${shown.channel} has been restarted since`);
   if (later.length > laterConfigsMax)
-    throw refusal(`it is outdated, because ${shown.channel} has had ${later.length} configs since`);
+    throw lapsed(`it is outdated, because ${shown.channel} has had ${later.length} configs since`);
   if (lostKeys(config).join() !== lostKeys(shown).join())
-    throw refusal('it is outdated, because a lost member has got another key or orderer since');
+    throw lapsed('it is outdated, because a lost member has got another key or orderer since');
 }

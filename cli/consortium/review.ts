@@ -12,9 +12,9 @@ import { configAfter } from '../../ledger/consortium/next-config.ts';
 import { type ChannelTerms, parseTerms, type Terms } from '../../ledger/consortium/terms.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { type Chain, followChains, nonceFor, refusal } from './chains.ts';
+import { type Chain, expired, followChains, lapsed, nonceFor, refusal } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';
-import { describeProposal, type Effect, formatTime, listNames } from './wording.ts';
+import { describeProposal, type Effect, listNames } from './wording.ts';
 
 export type Review = {
   readonly id: string;
@@ -63,8 +63,7 @@ export function reviewOn(proposal: Proposal, chains: readonly Chain[]): Review {
   );
   // A founding that all have approved has made its block 0. The others may be ordering when the last founder joins.
   const isDone = changes.length > 0 ? open.length === 0 : tallies[0]?.lack === undefined;
-  if (!isDone && Date.now() > terms.expiresMs)
-    throw refusal(`it expired on ${formatTime(terms.expiresMs)}`);
+  if (!isDone && Date.now() > terms.expiresMs) throw expired(terms.expiresMs, Date.now());
   const effects = [...changes, ...founded];
   for (const { before, after, isInForce } of isDone ? [] : effects) {
     const hazard = findSummaryHazard(after.settings, before?.settings);
@@ -84,12 +83,24 @@ export function reviewOn(proposal: Proposal, chains: readonly Chain[]): Review {
 function findEffect(terms: Terms, part: ChannelTerms, chains: readonly Chain[]): Effect {
   const chain = chains.find(({ config }) => config.channel === part.channel);
   if (chain === undefined) throw refusal(`it lacks the configs of the channel ${part.channel}`);
-  const after = configAfter(nodeCrypto, chain.config, terms);
-  if (after.kind !== 'rejected')
-    return { part, chain, before: chain.config, after, isInForce: false };
   const made = findConfigOf(terms, chain.config);
-  if (made === undefined) throw refusal(after.why.replace(/^the proposal/, 'it'));
-  return { part, chain, before: made.previous, after: made, isInForce: true };
+  if (made !== undefined)
+    return { part, chain, before: made.previous, after: made, isInForce: true };
+  return {
+    part,
+    chain,
+    before: chain.config,
+    after: requireNext(chain.config, terms),
+    isInForce: false,
+  };
+}
+
+/** The config that these terms would make of this one. Throws a Failure if they do not apply to it. */
+export function requireNext(config: VerifiedConfig, terms: Terms): NextConfig {
+  const next = configAfter(nodeCrypto, config, terms);
+  if (next.kind !== 'rejected') return next;
+  const why = next.why.replace(/^the proposal/, 'it');
+  throw next.code === 'config-outdated' ? lapsed(why) : refusal(why);
 }
 
 /** The config that these terms have made in this chain, if any. */

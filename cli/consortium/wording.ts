@@ -13,7 +13,7 @@ import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { anchorBytesMax, configsUpTo } from '../../ledger/verify/anchor.ts';
 import { describeNeeds } from '../channel/needs.ts';
-import { type Chain, genesisOf, refusal } from './chains.ts';
+import { type Chain, formatTime, genesisOf, refusal } from './chains.ts';
 
 /** What a proposal does to one channel. `chain` and `before` are undefined if it founds the channel. */
 export type Effect = {
@@ -26,9 +26,6 @@ export type Effect = {
 
 export const listNames = (names: readonly string[]): string =>
   [...new Set(names)].join(', ').replace(/, (?!.*, )/, ' and ');
-
-export const formatTime = (timeMs: number): string =>
-  `${new Date(timeMs).toISOString().slice(0, 16).replace('T', ' at ')} UTC`;
 
 const listChannels = (names: readonly string[]): string =>
   `the ${names.length === 1 ? 'channel' : 'channels'} ${listNames(names)}`;

@@ -13,16 +13,15 @@ import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts
 import { systemRuntime } from '../../client/system-runtime.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import type { FabricConfig } from '../../ledger/fabric/config.ts';
-import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
+import { inEach } from '../channel/config-change.ts';
 import { idsUpTo, orderersMax, requireMember } from '../machine/orderer-ids.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import {
   admitOrderer,
   changeEntry,
   describeSetAside,
-  inEach,
   keepOldFolder,
   type MemberChannel,
   requireRenamable,

@@ -48,7 +48,9 @@ export function requireFabricQuorum(
 ): Promise<void> {
   const members = network.orderers.filter((id) => findConsenterOf(network, id, config));
   const asked = members.filter((id) => id !== stopping);
-  return requireQuorum(config.faultModel, next.faultModel, {
+  return requireQuorum({
+    before: config.faultModel,
+    after: next.faultModel,
     timeoutMs: settleTimeoutMs,
     async count() {
       const states = await Promise.all(

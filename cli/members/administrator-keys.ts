@@ -10,30 +10,11 @@ import { syncEntry } from '../../base/io/durable-folder.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { accessTo, type Survey } from '../channel/administration.ts';
-import {
-  type CreateChange,
-  changeConfig,
-  checkChange,
-  findAdministrator,
-  findAdministratorKey,
-  requireOwner,
-} from '../channel/config-change.ts';
-import { fetchFurtherChannels } from '../channel/network-channels.ts';
-import { requireOwnRules } from '../channel/writers.ts';
+import type { Survey } from '../channel/administration.ts';
+import { findAdministrator, findAdministratorKey } from '../channel/config-change.ts';
+import { prepareChange } from '../channel/network-channels.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { clientMsp, keyFile } from '../network/home.ts';
-import { inEach } from './procedure.ts';
-
-/** Checks the change in every channel, and returns the function that makes it. */
-async function prepareChange(survey: Survey, createChange: CreateChange) {
-  requireOwnRules(survey.config);
-  requireOwner(survey.config);
-  const names = [undefined, ...(await fetchFurtherChannels(survey))];
-  const channels = names.map((name) => ({ name, access: accessTo(survey, name) }));
-  await inEach(channels, ({ access }) => checkChange(access, createChange));
-  return () => inEach(channels, ({ access }) => changeConfig(access, createChange));
-}
 
 /**
  * `target`: the file of the new private key, which is created if it is missing. By default, the new key takes

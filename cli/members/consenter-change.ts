@@ -7,9 +7,10 @@ import { serializedIdentity } from '../../ledger/envelope.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { ConfigChange } from '../../ledger/updates/update.ts';
-import { accessTo, type Survey } from '../channel/administration.ts';
+import type { Survey } from '../channel/administration.ts';
 import { type CreateChange, changeConfig, checkChange } from '../channel/config-change.ts';
 import { hasSameKey } from '../channel/counters.ts';
+import { accessToAll } from '../channel/network-channels.ts';
 import { confirmChain } from '../client/chain-survey.ts';
 import { requireRemovable } from '../machine/orderer-ids.ts';
 import type { MemberChannel } from './procedure.ts';
@@ -23,10 +24,9 @@ export function memberChannels(
 ): MemberChannel<ConsenterEntry>[] {
   const others = survey.responders.filter((found) => !isStopping || found.id !== id);
   const urls = others.length > 0 ? others.map(({ url }) => url) : survey.urls;
-  return [...further, undefined].map((name) => {
-    const access = accessTo({ ...survey, urls }, name);
+  return accessToAll({ ...survey, urls }, further).map((access) => {
     return {
-      name,
+      name: access.name,
       check: (entry) => checkChange(access, createChange(id, entry), isStopping ? id : undefined),
       change: (entry) => changeConfig(access, createChange(id, entry)),
       fetchHeight: () =>

@@ -59,9 +59,9 @@ export async function joinOrderer(
   if (replacedId !== undefined) findConsenter(config, replacedId);
   const unfinished = findUnfinished(survey, typed, replacedId);
   const id = unfinished?.member.id ?? replacedId ?? findFreeId(survey);
-  const further = await fetchFurtherChannels(survey);
+  const configs = await fetchConfigs(survey);
+  const further = configs.slice(1).map(({ channel }) => channel);
   const blocks = further.map((name) => readChannelFile(home, name));
-  const configs = await fetchConfigs(survey, further);
   const counter = await chooseCounter(survey, configs, id, typedCounter);
   const supervisor = local && supervise(local);
   const command = replacedId === undefined ? 'add' : 'replace';

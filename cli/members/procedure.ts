@@ -7,9 +7,8 @@ import { existsSync, readFileSync, realpathSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import { requestFailure } from '../client/connection.ts';
+import { inEach } from '../channel/config-change.ts';
 import { type OrdererState, waitForState } from '../supervisor/orderer-state.ts';
-import { fileFailure } from '../terminal/file-errors.ts';
 import { findOtherChain, type MemberChain, type Tip } from './same-chain.ts';
 
 /** A channel in which the place of one orderer changes. `Entry`: its entry in a channel config. */
@@ -109,21 +108,6 @@ export async function changeEntry<Entry>(
 ): Promise<void> {
   if (channels.length > 1) await inEach(channels, (each) => each.check(entry));
   await inEach(channels, (each) => each.change(entry));
-}
-
-/** Works on one channel after the other. A failure names its channel, unless that is the first. */
-export async function inEach<Channel extends { readonly name: string | undefined }>(
-  channels: readonly Channel[],
-  work: (channel: Channel) => Promise<unknown>,
-): Promise<void> {
-  for (const channel of channels) {
-    await work(channel).catch((error) => {
-      const failure = fileFailure(requestFailure(error));
-      if (failure instanceof Failure && channel.name !== undefined)
-        failure.message = `Channel "${channel.name}": ${failure.message}`;
-      throw failure;
-    });
-  }
 }
 
 /** Throws a Failure if `keepOldFolder` cannot work. It is called before the orderer is stopped, so that it keeps voting. */

@@ -10,7 +10,7 @@ import { publicKeyId } from '../../ledger/public-key.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { accessTo, findConsenter, type Survey } from '../channel/administration.ts';
-import { fetchConfig } from '../channel/config-change.ts';
+import { fetchConfig, inEach } from '../channel/config-change.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { findVoters } from '../channel/rest-voters.ts';
 import { requireKeyProof } from '../client/installations.ts';
@@ -21,7 +21,7 @@ import { type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { isListed, memberChannels } from './consenter-change.ts';
-import { changeEntry, inEach } from './procedure.ts';
+import { changeEntry } from './procedure.ts';
 import { folderAt, layoutOf, listSteps, placeOf, step } from './remote-steps.ts';
 
 /** Maximum time until an orderer votes with its new key. */

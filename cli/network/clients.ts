@@ -104,7 +104,7 @@ export async function createOwnClients(
     entries.set(name, {
       roles,
       requestsPerSecond: 0,
-      ...withoutKey(entries.get(name)),
+      ...withoutTokenKey(entries.get(name)),
       ...credentials,
     });
   }
@@ -112,7 +112,7 @@ export async function createOwnClients(
 }
 
 /** The key of a token ends with that token. */
-export function withoutKey(entry: Partial<ClientEntry> = {}): Partial<ClientEntry> {
+export function withoutTokenKey(entry: Partial<ClientEntry> = {}): Partial<ClientEntry> {
   const { commonName, ...rest } = entry;
   return commonName?.startsWith(keyNamePrefix) ? rest : entry;
 }

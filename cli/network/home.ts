@@ -123,6 +123,10 @@ export const apiUrl = (network: Endpoints, id: number): string =>
 /** The base URL of a channel at an orderer. Undefined stands for the first channel. */
 export const channelUrl = (url: string, name: string | undefined): string =>
   name === undefined ? url : `${url}/channels/${encodeURIComponent(name)}`;
+
+/** The same at several orderers, where `first` is the name of the first channel. */
+export const channelUrls = (urls: readonly string[], name: string | undefined, first?: string) =>
+  urls.map((url) => channelUrl(url, name === first ? undefined : name));
 /** The base URL at the orderer `endpoint` of the channel that has the base URL `url` at another one. */
 export const inChannelOf = (url: string, endpoint: string): string =>
   endpoint.includes('/channels/')

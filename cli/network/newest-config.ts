@@ -8,14 +8,14 @@ import { attempt } from '../../base/attempt.ts';
 import { withEnding } from '../../base/io/durable-write.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { VerifiedConfig } from '../../ledger/verify/anchor.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 
 export const newestConfigFile = (home: string, channel: string): string =>
   withEnding(join(home, `newest-config.${channel}`), '.block');
 
-export async function recordNewestConfig(home: string, block: Uint8Array): Promise<void> {
-  if (!existsSync(home)) return;
-  await writeDurably(newestConfigFile(home, channelConfig(nodeCrypto, block).channel), block);
+export async function recordNewestConfig(home: string, { channel, bytes }: VerifiedConfig) {
+  if (existsSync(home)) await writeDurably(newestConfigFile(home, channel), bytes);
 }
 
 /** Undefined if there is none, or it cannot be read. */

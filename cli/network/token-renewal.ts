@@ -11,7 +11,7 @@ import { connectByKey, createRandomIdentity } from '../../client/key-connection.
 import { readToken } from '../../orderer/files/tls-files.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { errorCode } from '../terminal/file-errors.ts';
-import { commandLineName, createToken, credentialsOfToken, withoutKey } from './clients.ts';
+import { commandLineName, createToken, credentialsOfToken, withoutTokenKey } from './clients.ts';
 import { requestTimeoutMs } from './health.ts';
 import { tokenFile } from './home.ts';
 
@@ -25,7 +25,7 @@ export async function renewToken(
   const hash = attempt(() => hashToken(readToken(file))) ?? '';
   const name =
     [...entries].find(([, { tokenSha256 }]) => tokenSha256 === hash)?.[0] ?? commandLineName;
-  if (name !== commandLineName || entry === undefined || withoutKey(entry).commonName)
+  if (name !== commandLineName || entry === undefined || withoutTokenKey(entry).commonName)
     throw new Failure(
       'configuration',
       `Nothing was changed: the list has no client "${commandLineName}" with only the token in ${file}. \`verbatim network access clients\` creates a missing one. For another client, put the output of \`verbatim network clients add NAME --role ROLES --replace --key-token\` into that file.`,

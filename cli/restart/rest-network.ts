@@ -19,7 +19,7 @@ import {
 import type { Member } from '../../orderer/restart/operator/survey-types.ts';
 import { dissentersMax, refusalsMax } from '../../orderer/restart/restart-plan.ts';
 import { type Administration, accessTo, type Survey } from '../channel/administration.ts';
-import { fetchConfig } from '../channel/config-change.ts';
+import { fetchConfig, inEach } from '../channel/config-change.ts';
 import { isHybrid, type NamedCounters } from '../channel/counters.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { nameCounters } from '../channel/rest-counters.ts';
@@ -37,7 +37,7 @@ import {
   readJoining,
   type TypedOptions,
 } from '../members/joining-folder.ts';
-import { changeEntry, inEach } from '../members/procedure.ts';
+import { changeEntry } from '../members/procedure.ts';
 import { stepsForOthers, stepsToInstall } from '../members/remote-join.ts';
 import { layoutOf, listSteps, step } from '../members/remote-steps.ts';
 import { entryOf } from '../members/seeded-orderers.ts';

@@ -6,7 +6,7 @@ import { generateSigner } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { findConsenter, type Survey } from '../channel/administration.ts';
 import { isHybrid } from '../channel/counters.ts';
-import { fetchConfigs, fetchFurtherChannels } from '../channel/network-channels.ts';
+import { fetchConfigs } from '../channel/network-channels.ts';
 import { memberChannels } from '../members/consenter-change.ts';
 import { findUnfinished, type TypedOptions } from '../members/joining-folder.ts';
 import { findFreeId, joinOrderer, removeOrderer } from '../members/members.ts';
@@ -43,7 +43,7 @@ export async function joinBySsh(
     });
     return `Orderer ${id} is at ${addresses.api} already, and ready.`;
   }
-  const configs = await fetchConfigs(survey, await fetchFurtherChannels(survey));
+  const configs = await fetchConfigs(survey);
   requireAnnounceable(home, configs, [id]);
   if (replaced && !unfinished) {
     // A refused change must not leave a second key on the machine of a running orderer.

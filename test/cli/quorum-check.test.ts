@@ -80,7 +80,9 @@ t.test(
 
 t.test('quorum check: needs a quorum before the change, and one after it', async (t) => {
   const check = (before: number, after: number) =>
-    requireQuorum(faultModelOf('crash', 5), faultModelOf('byzantine', 5), {
+    requireQuorum({
+      before: faultModelOf('crash', 5),
+      after: faultModelOf('byzantine', 5),
       timeoutMs: 0,
       count: async () => ({ before, after, remedies: ['Start 5.'] }),
     });

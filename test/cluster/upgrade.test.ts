@@ -13,7 +13,7 @@ import t from 'tap';
 import type { ClusterJson } from '../../api/formats/json-types.ts';
 import { version } from '../../base/version.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
-import { fetchConfigBlock, findAdministrator } from '../../cli/channel/config-change.ts';
+import { fetchConfig, findAdministrator } from '../../cli/channel/config-change.ts';
 import { apiUrl, keyFile, type Network, openNetwork } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { withImpliedSettings } from '../../cli/network/versions.ts';
@@ -82,7 +82,7 @@ const switchSetting = (setting: string, isOn: boolean) =>
 /** Submits the update that switches a setting on, without the checks of the command line. */
 async function submitSwitch(id: number, setting: string): Promise<unknown> {
   const urls = [apiUrl(network, id)];
-  const block = await fetchConfigBlock(urls);
+  const block = (await fetchConfig(urls)).bytes;
   const signer = findAdministrator(configOf(nodeCrypto, block), keyFile(network.home, 'admin'));
   const options = { timestampMs: Date.now(), nonce: randomBytes(24) };
   const update = configUpdate(

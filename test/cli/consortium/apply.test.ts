@@ -1,8 +1,9 @@
 /** `apply` against orderers that lie, and a member that moves the config on. */
 import t, { type Test } from 'tap';
+import type { MemberJson } from '../../../api/formats/json-types.ts';
 import { toHex } from '../../../base/text.ts';
 import { applyProposal } from '../../../cli/consortium/apply.ts';
-import { addSeat } from '../../../cli/consortium/changes.ts';
+import { addSeat, replaceSeat } from '../../../cli/consortium/changes.ts';
 import { draftChange } from '../../../cli/consortium/draft.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../../ledger/envelope.ts';
@@ -24,6 +25,7 @@ async function serve(
     const [read, state] = [mock.handlers.get(url)!, main.chain];
     main.chain = () => ({ ...state(), lastConfigBlock: chain.config.block });
     mock.handlers.set(url, async (path, init) => {
+      if (path.includes('/installation')) return problemResponse(403, 'not-an-operator');
       if (init.method !== 'POST') return read(path, init);
       const envelope = init.body as Uint8Array;
       return (
@@ -55,7 +57,7 @@ t.test('apply: outlasts new epochs, can be repeated, and knows what is outdated'
   const [first, second] = [chain.proposeWindow(512), chain.proposeWindow(1024)];
   await t.rejects(applyProposal(approved(first, parties.slice(0, 2)), urls), /1 of gamma, delta/);
   await applyProposal(approved(first), urls);
-  await t.rejects(applyProposal(approved(second), urls), /outdated/);
+  await t.rejects(applyProposal(approved(second), urls), /outdated.*Make it again/);
   chain.apply(approved(chain.proposeWindow(128)));
   await applyProposal(approved(first), urls);
   t.match(chain.config, { block: 8, settings: { window: 128 } });
@@ -67,5 +69,35 @@ t.test('apply: reports what a quorum rejects, and leaves a running quorum', asyn
   await t.rejects(applyProposal(approved(chain.proposeWindow(512)), urls), /config-invalid/);
   handlers.delete(urls[3]!);
   const addition = draftChange([chain.config], addSeat([chain.config], parties[4]!.card));
-  await t.rejects(applyProposal(approved(addition, parties), urls), /4, 5 do not respond/);
+  await t.rejects(
+    applyProposal(approved(addition, parties), urls),
+    /3 of 5 .*Start 4 .*consortium join/,
+  );
+});
+
+t.test('apply: counts only orderers that vote, and names the remedy of a consortium', async (t) => {
+  const chain = new ProposedChain();
+  const { urls, ports } = await serve(t, chain);
+  const { members } = await ports[0]!.main.cluster();
+  const report = (changes: Readonly<Record<number, Partial<MemberJson>>>) => {
+    for (const { main } of ports)
+      main.clusterOverrides = {
+        ...main.clusterOverrides,
+        members: members.map((member) => ({ ...member, ...changes[member.id] })),
+      };
+  };
+  // Orderer 4 answers at its API, and the others do not reach its transport port.
+  report({ 4: { connected: false } });
+  const replacement = draftChange(
+    [chain.config],
+    replaceSeat([chain.config], 'gamma', parties[4]!.card),
+  );
+  await t.rejects(applyProposal(approved(replacement, parties), urls), {
+    message: /2 of 4 .*Orderer 4 runs, but .*transport port.*consortium join/,
+  });
+  report({ 3: { role: 'recovering' }, 4: { role: 'recovering' } });
+  await t.rejects(applyProposal(approved(chain.proposeWindow(512)), urls), {
+    message: /chain restart: `verbatim consortium propose restart`/,
+  });
+  t.equal(chain.config.block, 0);
 });
