@@ -21,7 +21,7 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { checkProposedUpdate } from '../../ledger/updates/proposed-update.ts';
 import { type ConfigChange, configUpdate } from '../../ledger/updates/update.ts';
-import { configsUpTo } from '../../ledger/verify/anchor.ts';
+import { configsUpTo, hasFormerKey } from '../../ledger/verify/anchor.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { trustedBytes } from '../client/anchors.ts';
 import {
@@ -30,7 +30,7 @@ import {
   type SurveyOptions,
   surveyChain,
 } from '../client/chain-survey.ts';
-import { findProblem, requestFailure } from '../client/connection.ts';
+import { channelOfUrl, findProblem, requestFailure } from '../client/connection.ts';
 import { fetchChain } from '../network/health.ts';
 import { recordNewestConfig } from '../network/newest-config.ts';
 import { fileFailure } from '../terminal/file-errors.ts';
@@ -110,6 +110,13 @@ export async function checkUpdate(change: Change) {
  */
 export async function orderUpdate(change: Change): Promise<VerifiedConfig> {
   let { chain, update } = await checkUpdate(change);
+  const before = chain.config;
+
+  const revokesKey = (before: ChannelConfig, after: ChannelConfig): boolean =>
+    hasFormerKey(before, after) ||
+    (before.consortium?.members ?? []).some(
+      ({ key }) => !after.consortium?.members.some((each) => each.key === key),
+    );
   const submitted: Uint8Array[] = [];
   const rejecting = new Set<string>();
   const progress = new Progress(changeTimeoutMs);
@@ -142,6 +149,11 @@ export async function orderUpdate(change: Change): Promise<VerifiedConfig> {
     update = isOrdered ? undefined : await signUpdate(change, chain.config);
   }
   await waitUntilActive(chain);
+  // The first channel comes last, so a command says this once.
+  if (channelOfUrl(change.urls[0]!) === undefined && revokesKey(before, chain.config))
+    console.error(
+      'A key has left the config, and could still fool those that trust an earlier one. Hand out a new trust anchor of each channel (`verbatim get anchor`), and in a consortium new passes.',
+    );
   return chain.config;
 }
 
@@ -257,7 +269,7 @@ async function waitUntilActive({ urls, config }: ChainSurvey): Promise<void> {
 }
 
 /** Works on one channel after the other. A failure names its channel, unless that is the first. */
-export async function inEach<Channel extends { readonly name: string | undefined }>(
+export async function inEach<Channel extends { readonly name?: string | undefined }>(
   channels: readonly Channel[],
   work: (channel: Channel) => Promise<unknown>,
 ): Promise<void> {

@@ -13,6 +13,7 @@ import {
   surveyNetwork,
 } from '../channel/administration.ts';
 import { prepareChange } from '../channel/network-channels.ts';
+import { loopbackRule } from '../consortium/review.ts';
 import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
 import { recordAddresses, setAddresses } from '../members/addresses.ts';
 import { mostFrequent } from '../members/remote-settings.ts';
@@ -74,6 +75,11 @@ function findFolders(): string[] {
  * them. Those that a config has already stay as they are.
  */
 async function publishAddresses(survey: Survey): Promise<void> {
+  if (survey.responders.every(({ cluster }) => cluster.provider === 'shm'))
+    throw new Failure(
+      'configuration',
+      'The orderers use shared memory, which has no addresses that others can use. Run `verbatim network down` and `verbatim network up --provider tcp` first.',
+    );
   const endpoints = findEndpoints(survey);
   const transports = mostFrequent(survey.installations.map(({ addresses }) => addresses));
   const addressesOf = (id: number): Addresses => {
@@ -82,7 +88,7 @@ async function publishAddresses(survey: Survey): Promise<void> {
     if (error === undefined) return addresses;
     throw new Failure(
       'configuration',
-      `The orderers report no usable addresses of orderer ${id}: ${error}. They must not use shared memory, and this command needs the role operator.`,
+      `The orderers report no usable addresses of orderer ${id}: ${error}. This command needs the role operator.`,
     );
   };
   const change = await prepareChange(survey, ({ channel, consenters, settings }) => {
@@ -98,4 +104,5 @@ async function publishAddresses(survey: Survey): Promise<void> {
     return consenters.every(({ addresses }) => addresses) ? undefined : { consenters: listed };
   });
   await change();
+  if (survey.local) console.error(`${loopbackRule}.`);
 }

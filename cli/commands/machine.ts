@@ -1,8 +1,8 @@
 /** `verbatim consortium card`, `join`, `rekey`, `move` and `stop`: the orderer on the server of one party. */
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { describeKey } from '../../ledger/consortium/describe-change.ts';
-import { parseCounter } from '../../ledger/counters.ts';
+import { holdsKeyOf } from '../consortium/install.ts';
 import { type JoinFlags, joinNetwork } from '../consortium/join.ts';
 import { addressesAt, provideCard, requireServerHome } from '../consortium/own-card.ts';
 import { type OwnChange, proposeOwnChange } from '../consortium/own-change.ts';
@@ -14,11 +14,12 @@ import {
   type SignerFlags,
   signingCommand,
 } from '../consortium/signer.ts';
+import { requireFitMachine } from '../machine/ports.ts';
 import { withLock } from '../machine/processes.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { formatCard } from '../network/card-file.ts';
 import { serverHome } from '../network/home.ts';
-import { exampleHelp, integerParser } from '../terminal/output.ts';
+import { exampleHelp, integerParser, parseCounterOption } from '../terminal/output.ts';
 import { anchorOption } from './proposals.ts';
 
 const hostOption = [
@@ -32,12 +33,6 @@ const serviceOption = [
   '--service',
   'run it under systemd, as the user verbatim (default: as a process that ends with the machine)',
 ] as const;
-
-function parseCounterFlag(text: string) {
-  const counter = parseCounter(text);
-  if (counter !== undefined) return counter;
-  throw new InvalidArgumentError('It must be what `verbatim server counter create` has printed.');
-}
 
 /** Runs one command at a time in the home of this server. */
 function onServer(work: (home: string) => Promise<string>): Promise<void> {
@@ -57,7 +52,7 @@ const card = new Command('card')
   .option(
     '--counter <entry>',
     "its trusted counter, in an owner's hybrid channel",
-    parseCounterFlag,
+    parseCounterOption,
   )
   .option('--new-orderer', 'make a new key, for an orderer that replaces the one installed here')
   .addHelpText(
@@ -66,14 +61,21 @@ const card = new Command('card')
   )
   .action((name, { host, member, counter, newOrderer = false, ...ports }) =>
     onServer(async (home) => {
+      const addresses = addressesAt(host, ports);
+      await requireFitMachine('tcp');
       const { ordererKey, memberKey, bytes } = await provideCard(home, {
         name,
-        addresses: addressesAt(host, ports),
+        addresses,
         counter,
         isNewOrderer: newOrderer,
         ...(member !== undefined && { memberKey: readMemberKey(member), hasClient: true }),
       });
       console.error(`The orderer's key ${describeKey(ordererKey)} stays in ${home}.`);
+      const installed = listOrdererFolders(home).find((each) => holdsKeyOf(each, { ordererKey }));
+      if (installed)
+        console.error(
+          `It is the key of ${installed}, so the card is only for that orderer. To join another network, or after a removal, add --new-orderer.`,
+        );
       if (memberKey) console.error(`The member's key is ${describeKey(memberKey)}.`);
       return formatCard(bytes);
     }),
@@ -103,6 +105,7 @@ const changingCommand = (name: string) =>
 
 function changeOwnPart(flags: OwnChange & SignerFlags & JoinFlags & { readonly propose?: true }) {
   return onServer(async (home) => {
+    await requireFitMachine('tcp');
     if (flags.propose) {
       const proposal = await proposeOwnChange(home, flags, undefined);
       if (proposal.kind !== 'listing') return formatProposal(proposal);

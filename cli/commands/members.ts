@@ -4,15 +4,14 @@ import { Failure } from '../../base/failure.ts';
 import { type Administration, administer, surveyNetwork } from '../channel/administration.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
-import { joinOrderer, removeOrderer } from '../members/members.ts';
+import { joinOrderer, removeOrderer, replaceByCard } from '../members/members.ts';
 import { rekeyOrderer } from '../members/rekey.ts';
-import { readReplacements, replaceByCard } from '../members/seeded-orderers.ts';
+import { readSeedCards } from '../network/card-file.ts';
 import { findNetwork, type Network, networkHome } from '../network/home.ts';
-import { restartNetwork } from '../restart/rest-network.ts';
+import { restartNetwork, withCounters } from '../restart/rest-network.ts';
 import { acceptLossOption, toAcceptedLosses } from '../restart/risks.ts';
 import { attachMachines } from '../ssh/attach.ts';
-import { joinBySsh, rekeyBySsh, removeBySsh } from '../ssh/changes.ts';
-import { restartBySsh } from '../ssh/restart.ts';
+import { joinBySsh, rekeyBySsh, removeBySsh, restartBySsh } from '../ssh/changes.ts';
 import {
   countersOption,
   exampleHelp,
@@ -187,12 +186,13 @@ const restart = changeCommand('restart')
   )
   .action(({ replace, dryRun, acceptLoss, ...flags }) => {
     const lost = [...new Set(replace)];
+    const cards = flags.cards && readSeedCards(flags.cards, lost);
     const options = {
       lost,
       isDryRun: dryRun === true,
       acceptedLosses: toAcceptedLosses(acceptLoss),
-      counters: flags.counter,
-      ...(flags.cards && readReplacements(flags.cards, lost, flags.counter)),
+      counters: withCounters(flags.counter, lost, cards),
+      cards,
     };
     // `--replace` is checked against the config later: after a restore, network.json may list other members.
     return runChange(flags, [], (orderers) =>

@@ -14,8 +14,8 @@ import { faultModelIn } from '../machine/network-file.ts';
 import { idsUpTo, orderersMax, requireOrdererCount } from '../machine/orderer-ids.ts';
 import { requireFreePorts } from '../machine/ports.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
-import { readSeedCards } from '../members/seeded-orderers.ts';
 import { readAccess, setAccess } from '../network/access-and-tls.ts';
+import { readSeedCards } from '../network/card-file.ts';
 import { initNetwork, type NetworkOptions } from '../network/create-network.ts';
 import { prepareNetwork, runNetwork } from '../network/foreground.ts';
 import {
@@ -29,6 +29,7 @@ import {
   openNetwork,
   ordererHome,
 } from '../network/home.ts';
+import { warnOfSharedFallback } from '../network/orderer-settings.ts';
 import { fetchNetworkState, supervise } from '../network/orderers.ts';
 import { assignToThisMachine, describeInstallation } from '../network/other-machines.ts';
 import { describeMissingSettings, restRemedy } from '../network/recommended-settings.ts';
@@ -92,14 +93,14 @@ function creatingCommand(name: string) {
       'number of orderers of a new network; 1 for development (default: 4, or 3 for hybrid and crash)',
       integerParser(1, orderersMax),
     )
-    .addOption(faultModelOption());
+    .addOption(faultModelOption())
+    .addOption(providerOption());
 }
 
 const init = creatingCommand('init')
   .description('create a network: keys, block 0 and a folder for each orderer')
   .option('--channel <name>', 'name of the channel', defaults.channel)
   .addOption(writersOption())
-  .addOption(providerOption())
   .option(
     '--ssh <machines...>',
     'install an orderer on each, such as root@h1, and wait until they order',
@@ -107,6 +108,10 @@ const init = creatingCommand('init')
   .option(
     '--hosts <addresses...>',
     'for several machines: the address of each orderer (default: that of --ssh)',
+  )
+  .option(
+    '--fallback <addresses...>',
+    'for verbs on several machines: the address of each on another interface, for TCP if its NIC fails (default: that of --ssh)',
   )
   .addOption(
     new Option(
@@ -131,6 +136,14 @@ const init = creatingCommand('init')
     ),
   )
   .action(async ({ cards, ...flags }) => {
+    if (
+      flags.fallback &&
+      (flags.provider !== 'verbs' || flags.fallback.length !== (flags.ssh ?? flags.hosts)?.length)
+    )
+      throw new Failure(
+        'usage',
+        '--fallback needs --provider verbs, and one address for each machine of --hosts or --ssh.',
+      );
     if (cards) return initContainers(cards, flags);
     if (flags.ssh) return initMachines(flags.ssh, flags);
     const { hosts } = flags;
@@ -166,8 +179,9 @@ async function initMachines(
   const options = networkOptions({ ...flags, orderers });
   const found = await Promise.all(destinations.map(findHost));
   const hosts = flags.hosts?.map((host) => host.toLowerCase()) ?? found;
-  requireValidHosts(hosts, flags);
-  const network = await initBySsh(networkHome(), destinations, { ...options, hosts });
+  const { fallback = found } = flags;
+  requireValidHosts(hosts, { ...flags, fallback });
+  const network = await initBySsh(networkHome(), destinations, { ...options, hosts, fallback });
   console.log(describeFaultModel(faultModelIn(network)));
   console.log(
     `The network orders, such as at ${apiUrl(network, 1)}. Keep a copy of ${network.home}: it has the administrator's keys.`,
@@ -190,22 +204,24 @@ const printWarning = ({ message }: Error): void => console.error(message);
 
 function requireValidHosts(
   hosts: readonly string[],
-  { provider, access }: Partial<NetworkOptions>,
+  { provider, access, fallback = hosts }: Partial<NetworkOptions>,
 ): void {
   if (access === 'owner')
     throw new Failure('usage', 'With --hosts, --access must be clients or anyone.');
-  // The hosts become parts of URLs, in which an IPv6 address has brackets.
-  const invalid = hosts.find((host) => !URL.canParse(`http://${host}:1`));
-  if (invalid !== undefined)
-    throw new Failure('usage', `"${invalid}" is not the name or IP address of a machine.`);
-  requireHosts(hosts.map(withoutBrackets), provider);
+  for (const list of provider === 'verbs' ? [hosts, fallback] : [hosts]) {
+    // The hosts become parts of URLs, in which an IPv6 address has brackets.
+    const invalid = list.find((host) => !URL.canParse(`http://${host}:1`));
+    if (invalid !== undefined)
+      throw new Failure('usage', `"${invalid}" is not the name or IP address of a machine.`);
+    requireHosts(list.map(withoutBrackets), provider);
+  }
+  if (provider === 'verbs') warnOfSharedFallback(hosts.filter((host) => fallback.includes(host)));
 }
 
 const start = creatingCommand('start')
   .description(
     'run all orderers in the foreground until Ctrl-C; creates the network if there is none',
   )
-  .addOption(providerOption())
   .addHelpText('after', exampleHelp('npm start', 'verbatim network start --provider tcp'))
   .action((flags) => runNetwork(networkHome(), networkOptions(flags, findNetwork(networkHome()))));
 

@@ -2,9 +2,11 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';
+import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { runInForeground } from '../machine/dependent-program.ts';
-import { environmentOf, findOtherOwner } from '../machine/orderer-folder.ts';
+import { environmentOf, findOtherOwner, readFolderConfig } from '../machine/orderer-folder.ts';
+import { listeningOf, requireFitMachine } from '../machine/ports.ts';
 import { unitOrdererOf } from '../machine/unit.ts';
 import { findNetwork, networkFile } from '../network/home.ts';
 import { ordererProgram } from '../network/orderers.ts';
@@ -44,6 +46,13 @@ const start = new Command('start')
     const owner = unitOrdererOf(folder) === undefined ? undefined : findOtherOwner(folder);
     const args = [ordererProgram, '--home', home, ...settings];
     await runInForeground(args, { env: environmentOf(folder), ...owner });
+    // The orderer has printed only the error of the system.
+    const config =
+      process.exitCode && settings.length === 0 && attempt(() => readFolderConfig(folder));
+    if (config)
+      await requireFitMachine(config.transport.provider, listeningOf(config)).catch(({ message }) =>
+        console.error(message),
+      );
   });
 
 export const commands = [start, scrubCommand];

@@ -11,7 +11,7 @@ import * as changes from '../consortium/changes.ts';
 import { dayMs, draftChange, fetchConfigs, validDaysDefault } from '../consortium/draft.ts';
 import { formatProposal, type Proposal, readProposal } from '../consortium/proposal-file.ts';
 import { applyRestart, approveRestart, proposeRestart, runRestart } from '../consortium/restart.ts';
-import { describeApprovals, reviewOn } from '../consortium/review.ts';
+import { describeApprovals, reviewBeforeSigning } from '../consortium/review.ts';
 import { readMemberKey, signingCommand } from '../consortium/signer.ts';
 import { readCard } from '../network/card-file.ts';
 import { acceptLossOption } from '../restart/risks.ts';
@@ -64,7 +64,7 @@ function printProposal(
     throw new Failure('rejected', `No proposal was made: ${(error as Error).message}.`);
   }
   const chains = configs.map((config) => ({ config, shown: config, root: config }));
-  const review = reviewOn(proposal, chains);
+  const review = reviewBeforeSigning(proposal, chains);
   process.stdout.write(formatProposal(proposal));
   console.error([...review.lines, describeApprovals(review)].join('\n'));
 }

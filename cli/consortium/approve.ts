@@ -13,12 +13,21 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { findOwnAnchor, saveOwnAnchor, trustedBytes } from '../client/anchors.ts';
 import { surveyChain } from '../client/chain-survey.ts';
 import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
+import { listOrdererFolders } from '../machine/unit.ts';
 import { findOwnCard, readCard } from '../network/card-file.ts';
 import { channelUrl, genesisFile, networkHome } from '../network/home.ts';
 import { askYesOrNo } from '../terminal/question.ts';
 import { type Chain, followChains, genesisOf, refusal } from './chains.ts';
+import { holdsKeyOf, isInstalledAs, newCardAdvice } from './install.ts';
 import { type Proposal, writeProposal } from './proposal-file.ts';
-import { describeApprovals, findLack, type Review, reviewOn } from './review.ts';
+import {
+  describeApprovals,
+  findLack,
+  type Review,
+  reviewBeforeSigning,
+  reviewOn,
+  validApprovals,
+} from './review.ts';
 import { openSigners, type SignerFlags } from './signer.ts';
 import { listNames } from './wording.ts';
 
@@ -30,13 +39,16 @@ export type ApproveFlags = SignerFlags & {
 
 /** Writes the proposal to `file`, with the new approval and without invalid ones. */
 export async function approveChange(proposal: Proposal, file: string, flags: ApproveFlags) {
-  const review = reviewOn(proposal, await withOwnConfigs(followChains(proposal, flags.anchor)));
+  const review = reviewBeforeSigning(
+    proposal,
+    await withOwnConfigs(followChains(proposal, flags.anchor)),
+  );
   console.log(review.lines.join('\n'));
   if (review.tallies.length === 0) return console.log('The proposal is in force already.');
   const signers = findOwnParties(review, flags).filter(({ hasApproved }) => !hasApproved);
-  const valid = review.tallies.flatMap((tally) => tally.valid);
-  const approvals = [...new Map(valid.map((approval) => [approval.key, approval])).values()];
+  const approvals = validApprovals(review);
   if (signers.length > 0) {
+    requireInstallable(review);
     const notes = [
       ...signers.flatMap(({ key }) => checkCards(review, key, flags.card)),
       ...describeTrust(review),
@@ -96,6 +108,25 @@ function checkCards({ terms }: Review, key: string, cardFile: string | undefined
   return terms.channels[0]?.kind === 'own' && warnings.length > 0
     ? ['Whoever has made this proposal will run your orderer. Sign only if you have made it.']
     : warnings;
+}
+
+/** Only this server knows that the key of its card belongs to an orderer of another network. */
+function requireInstallable({ effects, chains, terms }: Review, home = networkHome()): void {
+  const card = findOwnCard(home);
+  if (card === undefined || !listOrdererFolders(home).some((folder) => holdsKeyOf(folder, card)))
+    return;
+  const listing = effects.find(({ part }) =>
+    cardsOf(part).some(({ ordererKey }) => ordererKey === card.ordererKey),
+  );
+  const id = listing?.after.consenters.find(({ identity }) => identity === card.ordererKey)?.id;
+  if (id === undefined) return;
+  const { hash } = chains[0]
+    ? genesisOf(chains[0].config)
+    : rootOf(nodeCrypto, foundingBlock(nodeCrypto, terms));
+  if (!isInstalledAs(home, card, id, hash))
+    throw refusal(
+      `your card has the key of the orderer in ${home}, which has another number or chain. ${newCardAdvice}`,
+    );
 }
 
 /**

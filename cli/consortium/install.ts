@@ -19,7 +19,7 @@ import {
 } from '../../orderer/host/channels/channel-folders.ts';
 import { channelsFolderOf } from '../../orderer/host/rest/participation.ts';
 import type { Address } from '../machine/addresses.ts';
-import { writeDurably } from '../machine/durable-files.ts';
+import { hasKey, writeDurably } from '../machine/durable-files.ts';
 import { operationsPortOffset } from '../machine/ports.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { keepOldFolder, requireRenamable } from '../members/procedure.ts';
@@ -29,10 +29,10 @@ import {
   genesisFile,
   isOwnAddress,
   ordererHome,
-  readGenesisFile,
+  readOwnChain,
 } from '../network/home.ts';
 import type { OrdererSettings } from '../network/orderer-settings.ts';
-import { hasKey, newOrdererFolder } from './own-card.ts';
+import { newOrdererFolder } from './own-card.ts';
 import { stopOrderer } from './service.ts';
 
 /** What a card, or the config that has taken it in, says about this machine's orderer. */
@@ -50,29 +50,30 @@ export function ownSettings(card: OwnPart, id: number): OrdererSettings {
   const { addresses } = card;
   const [api, transport] = [apiAddressOf(card), hostAndPort(addresses.transport)];
   const operations = { host: api.host, port: api.port + operationsPortOffset };
+  const listenAt = (address: Address) => formatAddress(listenAddress(address));
   const isBehindNat = isIP(transport.host) !== 0 && !isOwnAddress(transport.host);
   return {
     id,
-    api: { access: 'clients', signForClients: true, listen: listenAddress(api) },
+    api: { access: 'clients', signForClients: true, listen: listenAt(api) },
     ...(operations.port !== transport.port && {
-      operations: { listen: listenAddress(operations) },
+      operations: { listen: listenAt(operations) },
     }),
     ...(addresses.api.startsWith('https:') && { tls: tlsFiles('..') }),
     transport: {
       provider: 'tcp',
       addresses: { [id]: addresses.transport },
-      ...(isBehindNat && { listen: listenAddress(transport) }),
+      ...(isBehindNat && { listen: listenAt(transport) }),
     },
   };
 }
 
 /** A name, or the address of a router, may lead to any address of this machine. */
-function listenAddress({ host, port }: Address): string {
-  if (isOwnAddress(host)) return formatAddress({ host, port });
+export function listenAddress({ host, port }: Address): Address {
+  if (isOwnAddress(host)) return { host, port };
   const hasIpv6 = Object.values(networkInterfaces())
     .flat()
     .some((entry) => entry?.family === 'IPv6' && !entry.internal && entry.scopeid === 0);
-  return formatAddress({ host: hasIpv6 ? '::' : '0.0.0.0', port });
+  return { host: hasIpv6 ? '::' : '0.0.0.0', port };
 }
 
 export type Installation = {
@@ -84,6 +85,17 @@ export type Installation = {
 
 const genesisOf = (root: Uint8Array) => readAnchor(nodeCrypto, root).genesis;
 
+export const newCardAdvice = '`verbatim consortium card --new-orderer` makes a card with a new key';
+
+/** A key has one journal, so its orderer keeps its number and its chain. `genesis`: the hash of block 0. */
+export const isInstalledAs = (
+  home: string,
+  card: OwnPart,
+  id: number,
+  genesis: Uint8Array,
+): boolean =>
+  holdsKeyOf(ordererHome(home, id), card) && equalBytes(readOwnChain(home).genesis.hash, genesis);
+
 /**
  * Returns the folder, which is complete or does not exist. One that has the key of the card stays as it is. An
  * orderer with another key is stopped, and its folder is kept as `.old`.
@@ -93,14 +105,13 @@ export async function installOrderer(home: string, installation: Installation): 
   const [folder, unfinished] = [ordererHome(home, settings.id), newOrdererFolder(home)];
   const [first, ...further] = roots as [Uint8Array, ...Uint8Array[]];
   if (!hasKey(ordererKeyFile(unfinished), card.ordererKey)) {
-    const isSameChain = () =>
-      equalBytes(genesisOf(readGenesisFile(home)).hash, genesisOf(first).hash);
-    if (holdsKeyOf(folder, card) && isSameChain()) return folder;
+    if (isInstalledAs(home, card, settings.id, genesisOf(first).hash)) return folder;
     throw new Failure(
       'configuration',
-      `Orderer ${settings.id} was not installed: the key of its card is not in ${home}, or is that of an orderer with another number or chain. \`verbatim consortium card --new-orderer\` makes a card with a new key.`,
+      `Orderer ${settings.id} was not installed: the key of its card is not in ${home}, or is that of an orderer with another number or chain. ${newCardAdvice}.`,
     );
   }
+
   async function fill(): Promise<void> {
     await createOrdererFolder(unfinished, genesisOf(first).bytes, settings);
     for (const root of further) {

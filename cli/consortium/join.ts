@@ -3,6 +3,7 @@
  * before, so an interrupted command is finished by running it again.
  */
 
+import { refusedAddressCode } from '../../base/address-guard.ts';
 import { Failure } from '../../base/failure.ts';
 import { descendsFrom, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
@@ -10,32 +11,44 @@ import { foundingBlock } from '../../ledger/consortium/founding.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { formatIntroduction, introductionFile } from '../../orderer/files/introduction.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
+import { inEach } from '../channel/config-change.ts';
 import { findOwnAnchor, saveOwnAnchor, trustedBytes } from '../client/anchors.ts';
-import { confirmChain, isAccessDenied } from '../client/chain-survey.ts';
+import { isAccessDenied } from '../client/chain-survey.ts';
 import { useOrdererKey } from '../client/credentials.ts';
-import { useNextKey, writeDurably } from '../machine/durable-files.ts';
+import { hasKey, useNextKey, writeDurably } from '../machine/durable-files.ts';
 import { ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
-import { keepsUpMs } from '../members/procedure.ts';
+import { fetchTip, restChain } from '../members/consenter-change.ts';
+import { type Copying, waitForCopy } from '../members/procedure.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
-import { channelUrl } from '../network/home.ts';
+import { requireSameClock } from '../network/health.ts';
+import { channelUrls } from '../network/home.ts';
+import { waitForState } from '../supervisor/orderer-state.ts';
+import { errorCode } from '../terminal/file-errors.ts';
 import { askYesOrNo } from '../terminal/question.ts';
-import { applyProposal } from './apply.ts';
+import { applyProposal, checkProposal } from './apply.ts';
 import { refusal } from './chains.ts';
-import { holdsKeyOf, installOrderer, nextKeyFile, type OwnPart, ownSettings } from './install.ts';
-import { hasKey, newOrdererFolder } from './own-card.ts';
+import {
+  holdsKeyOf,
+  installOrderer,
+  newCardAdvice,
+  nextKeyFile,
+  type OwnPart,
+  ownSettings,
+} from './install.ts';
+import { newOrdererFolder } from './own-card.ts';
 import {
   adoptAddresses,
+  fetchOwnState,
   forgetOwner,
   otherUrls,
   provideCredentials,
   runOrderer,
-  waitForOwnState,
 } from './own-orderer.ts';
 import type { Proposal } from './proposal-file.ts';
 import { restartedConfigs } from './restart.ts';
-import { requireApproved, reviewProposal } from './review.ts';
+import { loopbackRule, requireApproved, reviewProposal, validApprovals } from './review.ts';
 import { requireServicePossible } from './service.ts';
 
 export type JoinFlags = {
@@ -73,10 +86,15 @@ export async function joinNetwork(
   const introduction = { urls: otherUrls(first, id), ...(change && { proposal: change }) };
   const others = Object.values(introduction.urls);
   const isNewcomer = !isListedIn(first, keyFolder);
-  if (isNewcomer && start) {
+  if (isNewcomer && change && start) {
     useOrdererKey(ordererKeyFile(keyFolder), part.addresses.api, introduction);
-    await fetchHeightAt(others, first).catch(
-      explainDenial('the proposal is outdated, or so large that a member must `apply` it first'),
+    await requireSameClock(others, first);
+    // The installation stops an earlier orderer of this machine.
+    const isReplacing = listOrdererFolders(home).some((each) => isListedIn(first, each));
+    await checkProposal(change, others, flags.anchor, isReplacing ? id : undefined).catch(
+      explainDenial(
+        'the proposal is outdated and must be made again, or it is so large that a member must `apply` it first',
+      ),
     );
   }
 
@@ -100,11 +118,20 @@ export async function joinNetwork(
   await adoptAddresses(folder, part);
   await provideCredentials(folder, part);
   const own = await runOrderer(folder, service);
+  await requireSameClock(others, first).catch(({ message }) => console.error(message));
   const orderer = `Orderer ${id} of ${part.name}`;
   if (change === undefined && proposal?.kind !== 'listing')
     return `${orderer} runs at ${part.addresses.api}. The network orders while ${target.faultModel.quorum} of its ${target.faultModel.n} orderers run; see \`verbatim status\`.`;
   const advice = `It is in the channel. Check that the others reach it at ${part.addresses.transport}.`;
-  for (const name of channelNames(configs)) await waitForOwnState(own, name, { advice });
+  for (const { channel } of configs) {
+    // An orderer that cannot vote still gets blocks, so these are no progress towards being ready.
+    const name = channel === first.channel ? undefined : channel;
+    await waitForState(
+      id,
+      async () => ({ ...(await fetchOwnState(own, name)), height: undefined }),
+      { advice },
+    );
+  }
   return `${orderer} is ready at ${part.addresses.api}.`;
 }
 
@@ -131,8 +158,7 @@ async function makePlan(
   if (configs.length === 0) return planFor([rootOf(nodeCrypto, foundingBlock(nodeCrypto, terms))]);
   const open = effects.find(({ chain, isInForce }) => chain?.config === configs[0] && !isInForce);
   // Invalid approvals could make the proposal too large to be shown to the orderers.
-  const valid = review.tallies.flatMap((tally) => tally.valid);
-  const approvals = [...new Map(valid.map((approval) => [approval.key, approval])).values()];
+  const approvals = validApprovals(review);
   const target = open?.after ?? configs[0]!;
   if (review.chains[0]!.root === undefined) await requireOwnConsent(home, target, approvals, yes);
   return { configs, target, change: { ...proposal, approvals } };
@@ -187,44 +213,39 @@ function findSeat(home: string, target: NextConfig) {
   }
   throw new Failure(
     'rejected',
-    `Nothing was started: no orderer of the channel ${target.channel} would have a key of ${home}. The proposal must have the card that was made there.`,
+    `Nothing was started: no orderer of the channel ${target.channel} would have a key of ${home}. The proposal must have the card that was made there. If the members have removed or replaced this orderer, ${newCardAdvice}.`,
   );
 }
-
-/** Undefined stands for the first channel. */
-const channelNames = (configs: readonly NextConfig[]) =>
-  configs.map(({ channel }, position) => (position === 0 ? undefined : channel));
-
-const fetchHeightAt = async (urls: readonly string[], root: VerifiedConfig): Promise<number> =>
-  (await confirmChain(urls, { genesis: trustedBytes(root) })).height;
 
 /** For the error of a request with a key that no config lists yet. */
 export const explainDenial =
   (cause: string) =>
   (error: unknown): never => {
-    if (!(error instanceof AggregateError && error.errors.some(isAccessDenied))) throw error;
+    const errors: Error[] = error instanceof AggregateError ? error.errors : [];
+    if (errors.some(isAccessDenied))
+      throw new Failure('rejected', `The orderers do not let this machine read: ${cause}.`);
+    if (!errors.some(({ cause }) => errorCode(cause) === refusedAddressCode)) throw error;
     throw new Failure(
-      'rejected',
-      `The orderers do not let this machine read: ${cause}, or the clocks differ.`,
+      'unreachable',
+      `This machine does not connect to the orderers. ${loopbackRule}.`,
     );
   };
 
 /** The orderer copies all chains first, so that it can vote as soon as a config lists it. */
-async function waitForCopies(
+function waitForCopies(
   own: OrdererConfig,
   configs: readonly VerifiedConfig[],
   others: readonly string[],
-): Promise<void> {
-  for (const [position, name] of channelNames(configs).entries()) {
-    const urls = others.map((url) => channelUrl(url, name));
-    for (let begin = 0; begin === 0 || performance.now() - begin > keepsUpMs;) {
-      const target = await fetchHeightAt(urls, configs[position]!);
-      begin = performance.now();
-      await waitForOwnState(own, name, {
-        name: `at block ${target - 1}`,
-        isReached: ({ height = -1, isOpening }) => height >= target && !isOpening,
-        advice: 'No channel was changed. Run the same command again to continue.',
-      });
-    }
-  }
+) {
+  const chains = configs.map((config) => {
+    const name = config === configs[0] ? undefined : config.channel;
+    return restChain(name, channelUrls(others, name), { genesis: trustedBytes(config) });
+  });
+  const copying: Copying<OrdererConfig> = {
+    id: own.id,
+    fetchState: fetchOwnState,
+    fetchTip: (_, name) => fetchTip(ownApiUrl(own), name),
+    setAside: async () => `${newCardAdvice}, for a new proposal.`,
+  };
+  return inEach(chains, (chain) => waitForCopy(copying, own, chain));
 }

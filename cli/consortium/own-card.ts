@@ -1,6 +1,5 @@
 /** Makes the keys of this machine's orderer, which never leave the machine, and its card. */
 import { existsSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
@@ -9,13 +8,10 @@ import { formatAddress } from '../../base/text.ts';
 import { type Addresses, addressesError } from '../../ledger/config/addresses.ts';
 import { memberNameError } from '../../ledger/config/consortium.ts';
 import { type Card, type CardContent, signCard } from '../../ledger/consortium/card.ts';
-import { generateSigner } from '../../ledger/crypto/node.ts';
-import type { Signer } from '../../ledger/crypto-interface.ts';
-import { publicKeyId } from '../../ledger/public-key.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { isHostName, reachableHost, withoutBrackets } from '../machine/addresses.ts';
 import { makeFolder } from '../machine/create-home.ts';
-import { writeDurably } from '../machine/durable-files.ts';
+import { provideKey, writeDurably } from '../machine/durable-files.ts';
 import { withLock } from '../machine/processes.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { formatCard } from '../network/card-file.ts';
@@ -87,16 +83,3 @@ export function requireServerHome(home: string): void {
     `${home} is the folder of a whole network, and this command is for a server with one orderer. Set VERBATIM_HOME to another folder.`,
   );
 }
-
-/** Creates the key unless it exists. The file is complete, or missing. */
-export async function provideKey(file: string): Promise<Signer> {
-  if (!existsSync(file)) {
-    await mkdir(dirname(file), { recursive: true, mode: 0o700 });
-    await writeDurably(file, generateSigner('ed25519').privateKeyPem, { mode: 0o600 });
-  }
-  return loadIdentity(file);
-}
-
-/** True if the file has the private key of this public one. */
-export const hasKey = (file: string, publicKeyPem: string): boolean =>
-  existsSync(file) && publicKeyId(loadIdentity(file).publicKeyPem) === publicKeyId(publicKeyPem);

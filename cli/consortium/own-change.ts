@@ -14,13 +14,15 @@ import { ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
+import { requireSameClock } from '../network/health.ts';
+import { followChains } from './chains.ts';
 import { draftChange, fetchConfigs } from './draft.ts';
 import { nextKeyFile } from './install.ts';
 import { explainDenial, isListedIn, type Listing } from './join.ts';
 import { addressesAt, newOrdererFolder, provideCard } from './own-card.ts';
 import { otherUrls } from './own-orderer.ts';
 import type { Proposal } from './proposal-file.ts';
-import { readTerms, reviewProposal, verifyChains } from './review.ts';
+import { readTerms, reviewBeforeSigning, verifyChains } from './review.ts';
 import type { MemberSigner } from './signer.ts';
 
 export type OwnChange = {
@@ -87,7 +89,7 @@ export async function proposeOwnChange(
   if (parts.length === 0)
     return { kind: 'listing', configs: verifyChains(proposal, change.anchor) };
   // This verifies the configs from the anchors, before anything is signed for them.
-  const { lines } = reviewProposal(proposal, change.anchor);
+  const { lines } = reviewBeforeSigning(proposal, followChains(proposal, change.anchor));
   if (signer !== undefined) return approve(proposal, signer);
   console.error(lines.join('\n'));
   return proposal;
@@ -135,6 +137,7 @@ async function fetchWithPass(root: NextConfig, card: Card, keyFile: string, sign
   const proposal = await signPass(root, card, passValidMs, signer);
   const urls = otherUrls(root, findMember(root, card.name).orderer);
   useOrdererKey(keyFile, card.addresses.api, { urls, proposal });
+  await requireSameClock(Object.values(urls), root);
   return fetchConfigs(undefined, Object.values(urls)).catch(
     explainDenial(`the signing key is not that of a member ${card.name}`),
   );

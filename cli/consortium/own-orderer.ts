@@ -1,6 +1,8 @@
 /** Gives the installed orderer of a member its credentials and addresses, and runs it. */
+
+import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { mkdir, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { roles } from '../../api/access/roles.ts';
@@ -11,7 +13,7 @@ import { readKeyPair } from '../../orderer/files/tls-files.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { useCredentialsOf } from '../client/credentials.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
-import { writeDurably } from '../machine/durable-files.ts';
+import { writeDurably, writeSecret } from '../machine/durable-files.ts';
 import { ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { withLock } from '../machine/processes.ts';
 import { createOwnClients, orderersName, readClients, writeClients } from '../network/clients.ts';
@@ -19,7 +21,7 @@ import { fetchHeight } from '../network/health.ts';
 import { caFile, channelUrl, clientsFile, orderersTokenFile } from '../network/home.ts';
 import { prepareSettings, readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
 import { fetchChannelState } from '../network/orderers.ts';
-import { type Goal, waitForState } from '../supervisor/orderer-state.ts';
+import { type OrdererState, waitForState } from '../supervisor/orderer-state.ts';
 import { apiAddressOf, type OwnPart, ownSettings, tlsFiles } from './install.ts';
 import { findExitReason, startOrderer, stopOrderer } from './service.ts';
 
@@ -102,7 +104,7 @@ export async function runOrderer(folder: string, isService: boolean): Promise<Or
   const config = readFolderConfig(folder);
   if (isService || (await fetchHeight(ownApiUrl(config))) === undefined)
     await startOrderer(folder, isService);
-  await waitForOwnState(config, undefined, {
+  await waitForState(config.id, () => fetchOwnState(config), {
     name: 'listening',
     isReached: ({ height }) => height !== undefined,
   });
@@ -110,35 +112,45 @@ export async function runOrderer(folder: string, isService: boolean): Promise<Or
 }
 
 /** `channel`: undefined for the first one. */
-export function waitForOwnState(config: OrdererConfig, channel: string | undefined, goal: Goal) {
-  const fetchState = async () => {
-    const state = await fetchChannelState(channelUrl(ownApiUrl(config), channel), config.id);
-    const why = state.height === undefined ? findExitReason(config.home) : undefined;
-    if (why !== undefined) return { state: 'stopped' as const, why };
-    // An orderer that cannot vote still gets blocks, so these are no progress towards being ready.
-    return goal.isReached ? state : { ...state, height: undefined };
-  };
-  return waitForState(config.id, fetchState, goal);
+export async function fetchOwnState(
+  config: OrdererConfig,
+  channel?: string,
+): Promise<OrdererState> {
+  const state = await fetchChannelState(channelUrl(ownApiUrl(config), channel), config.id);
+  const why = state.height === undefined ? findExitReason(config.home) : undefined;
+  return why === undefined ? state : { state: 'stopped', why };
 }
 
 /**
- * Gives a member's API a certificate from a CA of its own. Only that member's clients need to trust it.
- * Keeps a certificate that names the hosts of the card and of `ownUrl`, also one that the operator has put there.
+ * Gives a member's API a certificate from a CA of its own. Only that member's clients need to trust it. Keeps a
+ * certificate that names the hosts of the card and of `ownUrl`, also one that the operator has put there, unless it was
+ * made while the clock was ahead.
  */
 async function provideCertificate(home: string, card: OwnPart, ownUrl: string): Promise<void> {
   const needed = [apiAddressOf(card).host, withoutBrackets(new URL(ownUrl).hostname)];
   const { certificateFile, keyFile } = tlsFiles(home);
-  const found = attempt(() => readKeyPair(certificateFile, keyFile).parsed);
-  if (needed.every((host) => (isIP(host) === 0 ? found?.checkHost(host) : found?.checkIP(host))))
-    return;
-  const { createAuthority, issueCertificate } = await import('../fabric/certificate.ts');
   const caKeyFile = join(dirname(keyFile), 'ca.key');
-  await mkdir(dirname(keyFile), { recursive: true, mode: 0o700 });
+  const isPremature = (file: string): boolean =>
+    Date.parse(attempt(() => new X509Certificate(readFileSync(file)).validFrom) ?? '') > Date.now();
+  const found = attempt(() => readKeyPair(certificateFile, keyFile).parsed);
+  const hasHosts = needed.every((host) =>
+    isIP(host) === 0 ? found?.checkHost(host) : found?.checkIP(host),
+  );
+  if (hasHosts && !(isPremature(certificateFile) && existsSync(caKeyFile))) return;
+  // Otherwise the command could not be repeated after it has removed the key of the CA.
+  if (hasHosts) await rm(certificateFile);
+  const { createAuthority, issueCertificate } = await import('../fabric/certificate.ts');
+  if (isPremature(caFile(home))) {
+    await rm(caKeyFile, { force: true });
+    console.error(
+      `${caFile(home)} was made while the clock was ahead, and is replaced. Give the new one to the clients that have it.`,
+    );
+  }
   // The key is written last, so an interrupted command leaves no key without its certificate.
   if (![caKeyFile, caFile(home)].every(existsSync)) {
     const created = await createAuthority({ commonName: `Verbatim CA of ${card.name}` });
     await writeDurably(caFile(home), created.certificate);
-    await writeDurably(caKeyFile, created.privateKey, { mode: 0o600 });
+    await writeSecret(caKeyFile, created.privateKey);
   }
   const authority = {
     certificate: readFileSync(caFile(home), 'utf8'),
@@ -146,6 +158,6 @@ async function provideCertificate(home: string, card: OwnPart, ownUrl: string): 
   };
   const hosts = [...new Set([...needed, 'localhost', '127.0.0.1', '::1'])];
   const pair = await issueCertificate(authority, { commonName: card.name }, { kind: 'tls', hosts });
-  await writeDurably(keyFile, pair.privateKey, { mode: 0o600 });
+  await writeSecret(keyFile, pair.privateKey);
   await writeDurably(certificateFile, pair.certificate);
 }

@@ -117,7 +117,10 @@ function decodeTerms(crypto: Crypto, proposal: Proposal, chains: readonly Chain[
  * The cards that replace an orderer in this channel. After an interrupted change, the channels may have different
  * members. After a restart of some channels, those list the new orderers already.
  */
-const cardsIn = ({ consortium, consenters }: VerifiedConfig, cards: readonly Card[]): Card[] =>
+export const cardsIn = (
+  { consortium, consenters }: VerifiedConfig,
+  cards: readonly Card[],
+): Card[] =>
   cards
     .filter((card) => consortium?.members.some((member) => isCardOf(member, card)))
     .filter(({ ordererKey }) => !consenters.some(({ identity }) => identity === ordererKey));

@@ -3,6 +3,7 @@
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { descendsFrom, type VerifiedConfig } from '../../client/light/configs.ts';
+import { withOwnParts } from '../../ledger/consortium/agreed-part.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
@@ -32,6 +33,7 @@ import { signRestart } from './restart-member.ts';
 import { completeBlock } from './restart-parts.ts';
 import { type Survivor, storeBlock, surveyChannels } from './restart-survivor.ts';
 import {
+  cardsIn,
   describeTerms,
   describeUnconfirmed,
   draftRestart,
@@ -40,6 +42,7 @@ import {
   readRestart,
 } from './restart-terms.ts';
 import { takeTurn } from './restart-turn.ts';
+import { requireUsableCards } from './review.ts';
 import { openSigner } from './signer.ts';
 import { listNames } from './wording.ts';
 
@@ -112,6 +115,10 @@ export async function proposeRestart(cards: readonly Card[], validMs: number, fl
   const { configs, stopped } = await surveyChannels(survivor, first, findRoot, cards);
   const proposal = draftRestart(configs, stopped, cards, Date.now() + validMs);
   const terms = readTrusted(proposal, flags);
+  for (const { config } of stopped) {
+    const own = cardsIn(config, cards);
+    requireUsableCards(own, { ...config, ...withOwnParts(config, own) }, config);
+  }
   process.stdout.write(formatProposal(proposal));
   console.error([...describeTerms(terms), describeUnconfirmed(terms) ?? nextTurn].join('\n'));
 }

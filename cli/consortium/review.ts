@@ -2,17 +2,23 @@
 
 import { Failure } from '../../base/failure.ts';
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
+import type { Addresses } from '../../ledger/config/addresses.ts';
+import { hostAndPort } from '../../ledger/config/addresses.ts';
 import { channelConfig, type NextConfig } from '../../ledger/config/config.ts';
 import { findSummaryHazard } from '../../ledger/config/transition.ts';
-import { type Tally, tallyApprovals } from '../../ledger/consortium/approvals.ts';
-import { isFounding } from '../../ledger/consortium/channel-terms.ts';
+import { type Approval, type Tally, tallyApprovals } from '../../ledger/consortium/approvals.ts';
+import type { Card } from '../../ledger/consortium/card.ts';
+import { cardsOf, isFounding } from '../../ledger/consortium/channel-terms.ts';
 import { foundingBlock } from '../../ledger/consortium/founding.ts';
 import { approversOf } from '../../ledger/consortium/history.ts';
 import { configAfter } from '../../ledger/consortium/next-config.ts';
 import { type ChannelTerms, parseTerms, type Terms } from '../../ledger/consortium/terms.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import type { Membership } from '../channel/rest-voters.ts';
+import { isLoopbackHost } from '../terminal/listen.ts';
 import { type Chain, expired, followChains, lapsed, nonceFor, refusal } from './chains.ts';
+import { newCardAdvice } from './install.ts';
 import type { Proposal } from './proposal-file.ts';
 import { describeProposal, type Effect, listNames } from './wording.ts';
 
@@ -80,6 +86,14 @@ export function reviewOn(proposal: Proposal, chains: readonly Chain[]): Review {
   };
 }
 
+/** As `reviewOn`, for a proposal that is still to be signed. */
+export function reviewBeforeSigning(proposal: Proposal, chains: readonly Chain[]): Review {
+  const review = reviewOn(proposal, chains);
+  for (const { part, after, chain, isInForce } of review.effects)
+    if (!isInForce) requireUsableCards(cardsOf(part), after, chain?.config);
+  return review;
+}
+
 function findEffect(terms: Terms, part: ChannelTerms, chains: readonly Chain[]): Effect {
   const chain = chains.find(({ config }) => config.channel === part.channel);
   if (chain === undefined) throw refusal(`it lacks the configs of the channel ${part.channel}`);
@@ -120,6 +134,12 @@ function foundedConfig(terms: Terms, { channel }: ChannelTerms, first: NextConfi
 export const findLack = ({ tallies }: Review): string | undefined =>
   tallies.find(({ lack }) => lack !== undefined)?.lack;
 
+/** One for each key. */
+export function validApprovals({ tallies }: Review): Approval[] {
+  const valid = tallies.flatMap((tally) => tally.valid);
+  return [...new Map(valid.map((approval) => [approval.key, approval])).values()];
+}
+
 export function describeApprovals(review: Review): string {
   const parties = review.tallies.flatMap((tally) => tally.parties);
   const names = parties.filter(({ hasApproved }) => hasApproved).map(({ name }) => name);
@@ -129,4 +149,44 @@ export function describeApprovals(review: Review): string {
 export function requireApproved(review: Review): void {
   if (findLack(review) === undefined) return;
   throw new Failure('rejected', `The proposal lacks approvals. ${describeApprovals(review)}`);
+}
+
+export const loopbackRule =
+  'Orderers with loopback addresses, such as those of `npm start`, work only with others on the same machine. So give all cards `--host 127.0.0.1`, or none';
+
+/**
+ * Refuses cards whose orderers could not be installed, or could not work, before anyone signs for them. `after` would
+ * list them, and `before` is the newest config of that channel, if it exists. A faulty member can choose its own
+ * addresses, so no rule depends on those of a single other one.
+ */
+export function requireUsableCards(
+  cards: readonly Card[],
+  after: Membership,
+  before: VerifiedConfig | undefined,
+): void {
+  const isLoopback = ({ transport }: Addresses): boolean =>
+    isLoopbackHost(hostAndPort(transport).host);
+  const earlier = before ? configsUpTo(before).flatMap(({ consenters }) => consenters) : [];
+  for (const { name, ordererKey, addresses } of cards) {
+    const id = after.consenters.find(({ identity }) => identity === ordererKey)?.id;
+    const former = earlier.find((each) => each.identity === ordererKey && each.id !== id);
+    if (former !== undefined)
+      throw refusal(
+        `the card of ${name} has the key of the former orderer ${former.id}, which cannot become another orderer. On its server, ${newCardAdvice}`,
+      );
+    const twin = cards.find(
+      (each) => each.ordererKey !== ordererKey && each.addresses.transport === addresses.transport,
+    );
+    if (twin !== undefined)
+      throw refusal(
+        `the cards of ${name} and ${twin.name} have the same address, ${addresses.transport}`,
+      );
+    const peers = after.consenters.filter(
+      (each) => !each.addresses || isLoopback(each.addresses) === isLoopback(addresses),
+    );
+    if (peers.length < after.faultModel.quorum)
+      throw refusal(
+        `the orderer of ${name} at ${addresses.transport} and the others could not reach each other. ${loopbackRule}`,
+      );
+  }
 }

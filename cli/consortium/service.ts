@@ -10,7 +10,13 @@ import { createCounter, hasCounter, readCounter } from '../../counter/process/fo
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { exitReasonIn, launchProgram, pidFileIn, stopTimeoutMs } from '../machine/launch.ts';
-import { environmentOf, findLedgerProcess, findOtherOwner } from '../machine/orderer-folder.ts';
+import {
+  environmentOf,
+  findLedgerProcess,
+  findOtherOwner,
+  readFolderConfig,
+} from '../machine/orderer-folder.ts';
+import { listeningOf, requireFitMachine } from '../machine/ports.ts';
 import { findRunningPid, stopProcess } from '../machine/processes.ts';
 import { unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
 import { toCounterEntry } from '../network/counters.ts';
@@ -67,8 +73,11 @@ export async function startOrderer(folder: string, isService: boolean): Promise<
   // In a container, its first process waits for this file, and then becomes the orderer.
   const startFile = process.env['VERBATIM_START_FILE'];
   if (startFile) return writeDurably(startFile, folder);
+  const isRunning = isOrdererRunning(folder);
+  const config = readFolderConfig(folder);
+  if (!isRunning) await requireFitMachine(config.transport.provider, listeningOf(config));
   if (isService || findUnit(folder) !== undefined) return startService(folder);
-  if (findRunningPid(pidFileIn(folder)) ?? findLedgerProcess(folder)) return;
+  if (isRunning) return;
   launchProgram({
     folder,
     name: 'The orderer',
@@ -104,15 +113,19 @@ export async function stopOrderer(folder: string): Promise<void> {
   );
 }
 
+/** True also if another program runs it. */
+export function isOrdererRunning(folder: string): boolean {
+  const unit = findUnit(folder);
+  if (findRunningPid(pidFileIn(folder)) ?? findLedgerProcess(folder)) return true;
+  return unit !== undefined && succeeds(() => run('systemctl', 'is-active', unit));
+}
+
 /** Why an orderer that `startOrderer` has started does not run. Undefined if it runs, or another program runs it. */
 export function findExitReason(folder: string): string | undefined {
+  if (isOrdererRunning(folder)) return undefined;
   const unit = findUnit(folder);
-  if (unit !== undefined) {
-    const isActive = succeeds(() => run('systemctl', 'is-active', unit));
-    return isActive ? undefined : `\`journalctl --unit ${unit}\` shows the cause.`;
-  }
-  const hasExited = existsSync(pidFileIn(folder)) && !findRunningPid(pidFileIn(folder));
-  return hasExited && !findLedgerProcess(folder) ? exitReasonIn(folder) : undefined;
+  if (unit !== undefined) return `\`journalctl --unit ${unit}\` shows the cause.`;
+  return existsSync(pidFileIn(folder)) ? exitReasonIn(folder) : undefined;
 }
 
 /** Creates the trusted counter of orderer `id` unless it exists, and starts it. Returns its entry for a new channel. */

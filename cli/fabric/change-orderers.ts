@@ -25,8 +25,8 @@ import {
   keepOldFolder,
   type MemberChannel,
   requireRenamable,
+  type Tip,
 } from '../members/procedure.ts';
-import type { Tip } from '../members/same-chain.ts';
 import { fetchCluster } from '../network/health.ts';
 import { requireVersions, type VersionReport } from '../network/versions.ts';
 import {

@@ -1,6 +1,12 @@
-/** Finds free TCP ports on this machine, and ports of orderers that other programs use. */
-import { createServer } from 'node:net';
+/** Finds out whether orderers can run on this machine: which ports are free, and whether the addon loads. */
+
+import { createServer, isIP } from 'node:net';
 import { Failure } from '../../base/failure.ts';
+import { formatAddress } from '../../base/text.ts';
+import type { OrdererConfig } from '../../orderer/settings/config.ts';
+import { loadAddon } from '../../rdma-binding/addon.ts';
+import { type Address, parseAddress } from './addresses.ts';
+import { findNicAddress } from './nics.ts';
 import { idsUpTo, orderersMax } from './orderer-ids.ts';
 
 /** The port of a REST orderer's metrics is this much higher than that of its API. */
@@ -12,12 +18,23 @@ export const restPorts = (basePort: number, id: number): readonly number[] => [
   basePort + id - 1 + operationsPortOffset,
 ];
 
+/** As after a restore on another machine. */
+const foreignAddress =
+  'this machine does not have that address. Give it the address, or move the orderer: a member of a consortium runs `verbatim consortium move --host <host>` here, and an owner runs `verbatim network move` or `replace`.';
+
+/** The addresses that an orderer with these settings opens. For a name, that is every address of the machine. */
+export function listeningOf({ id, api, transport }: OrdererConfig): Address[] {
+  if (transport.provider !== 'tcp') return [api.listen];
+  const { host, port } = parseAddress(transport.listen ?? transport.addresses[id]!);
+  return [api.listen, { host: isIP(host) === 0 ? '0.0.0.0' : host, port }];
+}
+
 /** Returns the error of listening on this port, or undefined if the port is free. */
-function portError(port: number): Promise<NodeJS.ErrnoException | undefined> {
+function portError(port: number, host = '127.0.0.1'): Promise<NodeJS.ErrnoException | undefined> {
   const server = createServer();
   return new Promise((resolve) => {
     server.once('error', resolve);
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(undefined)));
+    server.listen(port, host, () => server.close(() => resolve(undefined)));
   });
 }
 
@@ -35,7 +52,7 @@ export async function findFreeBasePort(
   for (let basePort = first ?? randomPort(); ; basePort = randomPort()) {
     const ports = idsUpTo(orderers).flatMap((id) => portsOf(basePort, id));
     if (basePort > 65_000) continue;
-    const errors = await Promise.all(ports.map(portError));
+    const errors = await Promise.all(ports.map((port) => portError(port)));
     if (errors.every((error) => error === undefined)) return basePort;
   }
 }
@@ -72,5 +89,37 @@ export async function requireFreePorts(network: Ports, ids: readonly number[]): 
   for (const id of ids) {
     const conflict = await findPortConflict(network, id, true);
     if (conflict !== undefined) throw conflict;
+  }
+}
+
+/**
+ * An orderer that only copies the chain needs neither the addon nor its transport port. So without this check, it
+ * would fail only when the config lists it. `listening`: the addresses that it would open.
+ */
+export async function requireFitMachine(
+  provider: string,
+  listening: readonly Address[] = [],
+): Promise<void> {
+  try {
+    loadAddon();
+  } catch (error) {
+    throw new Failure(
+      'configuration',
+      `No orderer can run on this machine, because its native addon does not load: ${(error as Error).message.split('\n')[0]}. Build Verbatim on this machine, as docs/installing.md shows.`,
+    );
+  }
+  if (provider === 'verbs') findNicAddress();
+  for (const address of listening) {
+    const error = await portError(address.port, address.host);
+    if (error === undefined) continue;
+    const causes: Readonly<Record<string, string>> = {
+      EADDRINUSE: 'another program uses that port. Stop that program, or choose another port.',
+      EADDRNOTAVAIL: foreignAddress,
+    };
+    const cause = causes[error.code ?? ''] ?? error.message;
+    throw new Failure(
+      'configuration',
+      `The orderer cannot listen at ${formatAddress(address)}: ${cause}`,
+    );
   }
 }

@@ -3,7 +3,7 @@
  * lists it, and stays there until none does, so an interruption locks nobody out.
  */
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { mkdir, rename } from 'node:fs/promises';
+import { rename } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { Failure } from '../../base/failure.ts';
 import { syncEntry } from '../../base/io/durable-folder.ts';
@@ -13,7 +13,7 @@ import { loadIdentity } from '../../orderer/files/identity.ts';
 import type { Survey } from '../channel/administration.ts';
 import { findAdministrator, findAdministratorKey } from '../channel/config-change.ts';
 import { prepareChange } from '../channel/network-channels.ts';
-import { writeDurably } from '../machine/durable-files.ts';
+import { writeSecret } from '../machine/durable-files.ts';
 import { clientMsp, keyFile } from '../network/home.ts';
 
 /**
@@ -34,15 +34,14 @@ export async function replaceAdministrator(survey: Survey, target: string | unde
     return { administrators: config.administrators.with(id - 1, identity) };
   });
   if (created !== undefined) {
-    if (target === undefined) await mkdir(dirname(own), { recursive: true, mode: 0o700 });
-    await writeDurably(file, created.privateKeyPem, { mode: 0o600 });
+    await writeSecret(file, created.privateKeyPem);
     if (target === undefined) await syncEntry(survey.home);
   }
   await change();
   if (target !== undefined) return { file };
   // The configs in earlier backups list the former key, and a restart after their restore needs it.
   const former = existsSync(own) ? nameFormerKey(own, file) : undefined;
-  if (former !== undefined) await writeDurably(former, readFileSync(own), { mode: 0o600 });
+  if (former !== undefined) await writeSecret(former, readFileSync(own));
   await rename(file, own);
   await syncEntry(dirname(own));
   return { file: own, former };

@@ -3,17 +3,20 @@
 import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import type { Card } from '../../ledger/consortium/card.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { ConfigChange } from '../../ledger/updates/update.ts';
-import type { Survey } from '../channel/administration.ts';
+import { findConsenter, type Survey } from '../channel/administration.ts';
 import { type CreateChange, changeConfig, checkChange } from '../channel/config-change.ts';
 import { hasSameKey } from '../channel/counters.ts';
 import { accessToAll } from '../channel/network-channels.ts';
-import { confirmChain } from '../client/chain-survey.ts';
+import { confirmChain, type SurveyOptions } from '../client/chain-survey.ts';
 import { requireRemovable } from '../machine/orderer-ids.ts';
-import type { MemberChannel } from './procedure.ts';
+import { fetchChain } from '../network/health.ts';
+import { channelUrl } from '../network/home.ts';
+import type { MemberChain, MemberChannel, Tip } from './procedure.ts';
 
 /** The further channels, and then the first. `isStopping`: orderer `id` is stopped before the change. */
 export function memberChannels(
@@ -26,20 +29,34 @@ export function memberChannels(
   const urls = others.length > 0 ? others.map(({ url }) => url) : survey.urls;
   return accessToAll({ ...survey, urls }, further).map((access) => {
     return {
-      name: access.name,
+      ...restChain(access.name, access.urls),
       check: (entry) => checkChange(access, createChange(id, entry), isStopping ? id : undefined),
       change: (entry) => changeConfig(access, createChange(id, entry)),
-      fetchHeight: () =>
-        confirmChain(access.urls).then(
-          ({ height }) => height,
-          () => 0,
-        ),
-      async fetchHashes(number) {
-        const chain = await confirmChain(access.urls);
-        return [await chain.light.hashAt(chain, number)];
-      },
     };
   });
+}
+
+/** The chain at these base URLs of a channel, as the light client confirms it. */
+export const restChain = (
+  name: string | undefined,
+  urls: readonly string[],
+  options?: SurveyOptions,
+): MemberChain => ({
+  name,
+  fetchHeight: () =>
+    confirmChain(urls, options).then(
+      ({ height }) => height,
+      () => 0,
+    ),
+  async fetchHashes(number) {
+    const chain = await confirmChain(urls, options);
+    return [await chain.light.hashAt(chain, number)];
+  },
+});
+
+export async function fetchTip(url: string, channel: string | undefined): Promise<Tip> {
+  const { height, tip } = await fetchChain(channelUrl(url, channel));
+  return { height: Number(height), tip };
 }
 
 /** Changes nothing if the config has this entry already, or lacks an orderer that is to be removed. */
@@ -102,4 +119,9 @@ export function replaceMember(
     (writer) => removed === undefined || !equalBytes(writer, removed),
   );
   return { consenters: next, writers: [...remaining, ...added.map(identityOf)] };
+}
+
+/** A container keeps its addresses. */
+export function entryOf({ config }: Survey, id: number, card: Card): ConsenterEntry {
+  return { ...findConsenter(config, id), identity: card.ordererKey, counter: card.counter };
 }

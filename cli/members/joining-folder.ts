@@ -4,20 +4,19 @@ import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { createWholeFolder } from '../../base/io/durable-folder.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { findEndpoints, type Survey } from '../channel/administration.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
+import { provideKey } from '../machine/durable-files.ts';
 import { requireFreePorts } from '../machine/ports.ts';
-import { createOrdererFolder, makeKey, ordererKeyFile } from '../network/create-network.ts';
+import { createOrdererFolder, ordererKeyFile } from '../network/create-network.ts';
 import {
   findOrdererFolders,
   joiningFile,
   type Network,
   ordererHome,
   ordererMsp,
-  readGenesisFile,
+  readOwnChain,
 } from '../network/home.ts';
 import {
   addMissingAddresses,
@@ -83,7 +82,7 @@ export async function createJoiningFolder(
       });
   const folder = ordererHome(home, id);
   requireRenamable(folder);
-  const genesis = readAnchor(nodeCrypto, readGenesisFile(home)).genesis.bytes;
+  const genesis = readOwnChain(home).genesis.bytes;
   const usual = mostFrequent(installations.map(({ addresses }) => addresses))[id];
   const address = settings.transport.addresses?.[id];
   const hasNewAddress = usual === undefined ? typed.transport !== undefined : usual !== address;
@@ -93,7 +92,7 @@ export async function createJoiningFolder(
     survey.config.consenters.some((each) => each.id === id && each.addresses);
   async function fill(newFolder: string): Promise<void> {
     mkdirSync(newFolder, { recursive: true, mode: 0o700 });
-    const publicKey = ownKey ?? (await makeKey(ordererKeyFile(newFolder)));
+    const publicKey = ownKey ?? (await provideKey(ordererKeyFile(newFolder))).publicKeyPem;
     if (ownKey === undefined) await createOrdererFolder(newFolder, genesis, settings);
     else await writeJson(settingsFile(newFolder), settings);
     const record: JoiningRecord = { command, publicKey, hasNewAddress, listsAddresses };

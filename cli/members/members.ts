@@ -12,18 +12,20 @@ import {
   readChannelFile,
 } from '../channel/network-channels.ts';
 import { counterSourceOf } from '../channel/rest-counters.ts';
+import { fetchReport, holdsKey } from '../client/installations.ts';
 import { findLedgerProcess } from '../machine/orderer-folder.ts';
 import { idsUpTo, orderersMax, requireRoom } from '../machine/orderer-ids.ts';
 import { unitName } from '../machine/unit.ts';
+import { readSeedCards } from '../network/card-file.ts';
 import { joinChannel } from '../network/channels.ts';
 import { provideCounter } from '../network/counters.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
-import { fetchChain, fetchCluster } from '../network/health.ts';
+import { fetchCluster, requireSameClock } from '../network/health.ts';
 import { channelUrl, counterHome, findOrdererFolders } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { knowsSetting, laterSettingsOf } from '../network/versions.ts';
 import { recordAddresses, recordMachine, recordMembers } from './addresses.ts';
-import { memberChannels } from './consenter-change.ts';
+import { entryOf, fetchTip, memberChannels } from './consenter-change.ts';
 import {
   createJoiningFolder,
   endJoining,
@@ -37,38 +39,69 @@ import {
   describeReplaced,
   describeSetAside,
   keepOldFolder,
+  type Place,
 } from './procedure.ts';
 import { requireInstalled } from './remote-join.ts';
 import { layoutOf, placeOf, step } from './remote-steps.ts';
 
-/** Does the steps on other machines, which are otherwise printed for the operator. */
-type Installer = {
-  install(orderer: JoiningOrderer): Promise<void>;
-  /** Called when all channels list the orderer, and again if the command was interrupted. */
-  record(): Promise<void>;
-};
+/** Brings a new orderer to the place where it runs: on this machine, by printed steps, by ssh, or in a volume. */
+type Installer<Orderer extends NewOrderer> = Pick<
+  Place<Orderer>,
+  'prepare' | 'start' | 'setAside' | 'record'
+>;
+
+/** Its entry for the channel config, and the URL of its API. */
+type NewOrderer = Pick<JoiningOrderer, 'member' | 'url'>;
+
+/** Admits a new orderer to all channels. Whatever installs it, the same checks come before the first config changes. */
+function admit<Orderer extends NewOrderer>(
+  survey: Survey,
+  configs: readonly ChannelConfig[],
+  id: number,
+  installer: Installer<Orderer>,
+): Promise<Orderer> {
+  const further = configs.slice(1).map(({ channel }) => channel);
+  const blocks = further.map((name) => readChannelFile(survey.home, name));
+  const supervisor = survey.local && supervise(survey.local);
+  return admitOrderer({
+    ...installer,
+    id,
+    channels: memberChannels(survey, further, id, true),
+    async start(orderer) {
+      const { url, member } = orderer;
+      await installer.start(orderer);
+      await requireFittingVersion(configs, orderer);
+      await requireSameClock(survey.urls, survey.config, url);
+      if (member.counter)
+        await requireRunningCounter(counterSourceOf({ id, url }), member.counter, '--counter ');
+      for (const block of blocks) await joinChannel(url, id, block);
+    },
+    fetchState: ({ url }, channel) =>
+      supervisor?.isRunning(id) === false
+        ? supervisor.state(id)
+        : fetchChannelState(channelUrl(url, channel), id),
+    fetchTip: ({ url }, channel) => fetchTip(url, channel),
+  });
+}
 
 /** Adds an orderer, or replaces orderer `replacedId` by one with a new key and empty ledgers. */
 export async function joinOrderer(
   survey: Survey,
   { counter: typedCounter, ...typed }: TypedOptions & { readonly counter?: CounterEntry },
   replacedId?: number,
-  installer?: Installer,
+  bySsh?: Pick<Installer<JoiningOrderer>, 'start' | 'record'>,
 ): Promise<string> {
   const { home, config, local } = survey;
   if (replacedId !== undefined) findConsenter(config, replacedId);
   const unfinished = findUnfinished(survey, typed, replacedId);
   const id = unfinished?.member.id ?? replacedId ?? findFreeId(survey);
   const configs = await fetchConfigs(survey);
-  const further = configs.slice(1).map(({ channel }) => channel);
-  const blocks = further.map((name) => readChannelFile(home, name));
+
   const counter = await chooseCounter(survey, configs, id, typedCounter);
   const supervisor = local && supervise(local);
   const command = replacedId === undefined ? 'add' : 'replace';
   let listed: JoiningOrderer | undefined;
-  const admitted = await admitOrderer<JoiningOrderer>({
-    id,
-    channels: memberChannels(survey, further, id, true),
+  const admitted = await admit<JoiningOrderer>(survey, configs, id, {
     async prepare(check) {
       const checkWithCounter = (member: ConsenterEntry) => check({ ...member, counter });
       const orderer =
@@ -78,24 +111,8 @@ export async function joinOrderer(
     },
     async start(orderer) {
       if (supervisor) await supervisor.startListening([id]);
-      else if (installer) await installer.install(orderer);
+      else if (bySsh) await bySsh.start(orderer);
       else await requireInstalled(survey, orderer, !!unfinished);
-      await requireFittingVersion(configs, orderer);
-      if (counter)
-        await requireRunningCounter(
-          counterSourceOf({ id, url: orderer.url }),
-          counter,
-          '--counter ',
-        );
-      for (const block of blocks) await joinChannel(orderer.url, id, block);
-    },
-    fetchState: ({ url }, channel) =>
-      supervisor?.isRunning(id) === false
-        ? supervisor.state(id)
-        : fetchChannelState(channelUrl(url, channel), id),
-    async fetchTip({ url }, channel) {
-      const { height, tip } = await fetchChain(channelUrl(url, channel));
-      return { height: Number(height), tip };
     },
     async setAside({ folder }) {
       await supervisor?.stop([id]);
@@ -105,7 +122,7 @@ export async function joinOrderer(
     async record(orderer) {
       if (orderer.hasNewAddress !== false) await recordAddresses(home, id, orderer.addresses);
       await recordMembers(survey);
-      await (installer ? installer.record() : recordMachine(home, id));
+      await (bySsh ? bySsh.record(orderer) : recordMachine(home, id));
       listed = orderer;
     },
   }).catch((error) => {
@@ -126,6 +143,39 @@ export async function joinOrderer(
     ? ` If it runs in a copy on another machine, delete key.pem, journal and ledger in the folder here: ${folder}`
     : '';
   return `Orderer ${id} is in the channel and ready.${note}`;
+}
+
+/** Lists the new key of an orderer that already runs in a new volume. `urls`: those that the command was given. */
+export async function replaceByCard(
+  survey: Survey,
+  urls: readonly string[],
+  id: number,
+  file: string,
+): Promise<string> {
+  const member = entryOf(survey, id, readSeedCards([file], [id])[0]!);
+  await admit(survey, await fetchConfigs(survey), id, {
+    async prepare(check) {
+      const reports = await Promise.all(urls.map(fetchReport));
+      const url =
+        urls[
+          reports.findIndex(
+            (each) => each.kind === 'reported' && holdsKey(each.installation, member),
+          )
+        ];
+      if (url === undefined)
+        throw new Failure(
+          'unreachable',
+          `No orderer at ${urls.join(', ')} proves that it has the key of ${file}. Start orderer ${id}. Nothing was changed.`,
+        );
+      await check(member);
+      return { member, url };
+    },
+    start: async () => {},
+    record: async () => {},
+    setAside: async () =>
+      `Keep a copy of its volume, give orderer ${id} an empty one, and use its new card.`,
+  });
+  return `Orderer ${id} is ready, with the key of its card.`;
 }
 
 /** The counter of a new orderer, if a channel needs one. A replacement keeps that of the old orderer. */
@@ -152,7 +202,7 @@ async function chooseCounter(
 /** The others would refuse an orderer of an earlier version in a channel with a later setting. */
 async function requireFittingVersion(
   configs: readonly ChannelConfig[],
-  { url, member }: JoiningOrderer,
+  { url, member }: NewOrderer,
 ): Promise<void> {
   const report = await fetchCluster(url).catch(() => undefined);
   // An orderer that does not respond is reported by the next step.

@@ -3,43 +3,46 @@
  * networks and Fabric's, on this machine and on others. Each step does nothing if it was done before,
  * so that an interrupted command is finished by running it again.
  */
+
 import { existsSync, readFileSync, realpathSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { inEach } from '../channel/config-change.ts';
 import { type OrdererState, waitForState } from '../supervisor/orderer-state.ts';
-import { findOtherChain, type MemberChain, type Tip } from './same-chain.ts';
+import { waitOut } from '../terminal/progress.ts';
 
 /** A channel in which the place of one orderer changes. `Entry`: its entry in a channel config. */
 export type MemberChannel<Entry> = MemberChain & {
-  /** Undefined for the first channel of the network. */
-  readonly name: string | undefined;
   /** Throws a Failure if the change would be rejected, or would stop the channel. */
   check(entry: Entry | undefined): Promise<unknown>;
   /** Puts `entry` in the orderer's place; undefined removes it. Resolves when that is in force. */
   change(entry: Entry | undefined): Promise<void>;
 };
 
-/** The place of one orderer in a network, which a new orderer is to take. */
-export type Place<Orderer extends { readonly member: unknown }> = {
+/** How a command watches a new orderer while that copies the chains. */
+export type Copying<Orderer> = {
   readonly id: number;
+  fetchState(orderer: Orderer, channel: string | undefined): Promise<OrdererState>;
+  fetchTip(orderer: Orderer, channel: string | undefined): Promise<Tip>;
+  /** Stops an orderer with another chain and renames its folder, if it runs here. Returns what the operator has to do. */
+  setAside(orderer: Orderer): Promise<string>;
+};
+
+/** The place of one orderer in a network, which a new orderer is to take. */
+export type Place<Orderer extends { readonly member: unknown }> = Copying<Orderer> & {
   /** The first channel comes last: while its config is unchanged, the command is unfinished. */
   readonly channels: readonly MemberChannel<Orderer['member']>[];
   /** Creates the folder and the key unless `check` throws, or finds those of an interrupted command. */
   prepare(check: (entry: Orderer['member']) => Promise<void>): Promise<Orderer>;
   /** Starts the orderer, and joins it to the channels. Throws if an operator must do that. */
   start(orderer: Orderer): Promise<void>;
-  fetchState(orderer: Orderer, channel: string | undefined): Promise<OrdererState>;
-  fetchTip(orderer: Orderer, channel: string | undefined): Promise<Tip>;
-  /** Stops an orderer with another chain and renames its folder, if it runs here. Returns what the operator has to do. */
-  setAside(orderer: Orderer): Promise<string>;
-  /** Writes the new members into the files of the network. */
+  /** Writes the new orderer into the files of the network. */
   record(orderer: Orderer): Promise<void>;
 };
 
 /** A new orderer counts as caught up once it has reached the height of the others within this time. */
-export const keepsUpMs = 10_000;
+const keepsUpMs = 10_000;
 
 /** The orderer copies all chains first, so that it can vote as soon as a config lists it. */
 export async function admitOrderer<Orderer extends { readonly member: unknown }>(
@@ -60,10 +63,10 @@ export async function admitOrderer<Orderer extends { readonly member: unknown }>
 }
 
 /** Waits until the new orderer has the chain of the members. Throws a Failure if it has another one. */
-async function waitForCopy<Orderer extends { readonly member: unknown }>(
-  place: Place<Orderer>,
+export async function waitForCopy<Orderer>(
+  place: Copying<Orderer>,
   orderer: Orderer,
-  channel: MemberChannel<Orderer['member']>,
+  channel: MemberChain,
 ): Promise<void> {
   const { id } = place;
   const waitForHeight = (target: number) =>
@@ -155,4 +158,58 @@ export function describeReplaced(id: number, folder: string): string {
   const oldFolder = `${folder}.old`;
   const kept = existsSync(oldFolder) ? ` An earlier folder of it is kept as ${oldFolder}.` : '';
   return `Orderer ${id} was replaced.${kept}`;
+}
+
+/** The number of blocks that an orderer has, and the hash of the newest in hex. */
+export type Tip = { readonly height: number; readonly tip: string };
+
+export type MemberChain = {
+  /** Undefined for the first channel of the network. */
+  readonly name?: string | undefined;
+  /** The number of blocks that the other orderers have; 0 if none of them responds. */
+  fetchHeight(): Promise<number>;
+  /** The hash of this block at each of them that serves it. */
+  fetchHashes(number: number): Promise<string[]>;
+};
+
+/** Time for the members to answer, and for one that lags to get the block that the new orderer has. */
+const answerTimeoutMs = 10_000;
+
+/**
+ * Returns how the chain of orderer `id` differs; undefined if it does not. Where that is unknown, as when the members
+ * have pruned its newest block, it throws a Failure if `isCertain`, and otherwise returns undefined.
+ */
+export async function findOtherChain(
+  id: number,
+  fetchTip: () => Promise<Tip>,
+  members: MemberChain,
+  isCertain: boolean,
+): Promise<string | undefined> {
+  let isUnknown = false;
+  const problem = await waitOut(answerTimeoutMs, async () => {
+    const difference = await compare(id, fetchTip, members).catch((error: Error) => error);
+    isUnknown = difference instanceof Error;
+    if (!(difference instanceof Error)) return difference;
+    return isCertain ? difference.message : undefined;
+  });
+  if (problem === undefined || !isUnknown) return problem;
+  throw new Failure(
+    'unreachable',
+    `The chain of orderer ${id} could not be compared with that of the members: ${problem.replace(/\.$/, '')}. The channel was not changed. Run the same command again.`,
+  );
+}
+
+async function compare(id: number, fetchTip: () => Promise<Tip>, members: MemberChain) {
+  const { height, tip } = await fetchTip();
+  const number = height - 1;
+  const membersHeight = await members.fetchHeight();
+  if (membersHeight > 0 && membersHeight < height)
+    return `Orderer ${id} has the blocks up to ${number}, and the members only those up to ${membersHeight - 1}`;
+  const hashes = await members.fetchHashes(number);
+  if (hashes.length === 0) throw new Error(`none of them serves block ${number}`);
+  // One faulty member must neither hide a difference nor keep a new orderer out.
+  const sameCount = hashes.filter((hash) => hash === tip).length;
+  return 2 * sameCount >= hashes.length
+    ? undefined
+    : `Orderer ${id} has another block ${number} than the members`;
 }

@@ -7,7 +7,6 @@ import { createPublicKey } from 'node:crypto';
 import { rmSync, statSync } from 'node:fs';
 import { Failure } from '../../base/failure.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
-import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { accessTo, findConsenter, type Survey } from '../channel/administration.ts';
 import { fetchConfig, inEach } from '../channel/config-change.ts';
@@ -15,8 +14,8 @@ import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { findVoters } from '../channel/rest-voters.ts';
 import { requireKeyProof } from '../client/installations.ts';
 import { findResponders } from '../client/responders.ts';
-import { useNextKey } from '../machine/durable-files.ts';
-import { makeKey, ordererKeyFile } from '../network/create-network.ts';
+import { provideKey, useNextKey } from '../machine/durable-files.ts';
+import { ordererKeyFile } from '../network/create-network.ts';
 import { type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
 import { waitOut } from '../terminal/progress.ts';
@@ -87,9 +86,8 @@ async function prepareNextKey(local: Network, keyFile: string, id: number): Prom
   const file = `${keyFile}.next`;
   // An earlier change may still put the key in this file in force, or has done so. A power failure can
   // leave the file empty.
-  if (statSync(file, { throwIfNoEntry: false })?.size) return loadIdentity(file).publicKeyPem;
-  rmSync(file, { force: true });
-  return makeKey(file);
+  if (statSync(file, { throwIfNoEntry: false })?.size === 0) rmSync(file);
+  return (await provideKey(file)).publicKeyPem;
 }
 
 function stepsForKey(survey: Survey, id: number, keyFile: string): string {

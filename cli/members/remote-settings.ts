@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import type { ClusterJson, InstallationJson } from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
+import { parseAddress } from '../machine/addresses.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { clientsFile, findNetwork, metricsAddress } from '../network/home.ts';
 import {
@@ -11,6 +12,7 @@ import {
   type PerConsenter,
   readSettingsFile,
   settingsFile,
+  warnOfSharedFallback,
 } from '../network/orderer-settings.ts';
 import { requireValidAddresses } from './addresses.ts';
 import type { Addresses } from './remote-steps.ts';
@@ -64,6 +66,8 @@ export function createRemoteSettings(
     );
   }
   requireValidAddresses({ api, transport, fallback });
+  if (fallback && parseAddress(fallback).host === parseAddress(transport).host)
+    warnOfSharedFallback([fallback]);
   const endpoints = {
     ...known.endpoints,
     [id]: `${other.tls === undefined ? 'http' : 'https'}://${api}`,

@@ -7,14 +7,12 @@ import { resolve } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { type KeyPair, readCertificates, readKeyPair } from '../../orderer/files/tls-files.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { createOwnClients } from './clients.ts';
-import { type Access, caFile, findOrdererFolders, type Network, readGenesisFile } from './home.ts';
+import { type Access, caFile, findOrdererFolders, type Network, readOwnChain } from './home.ts';
 import { prepareSettings, writeNetwork } from './orderer-settings.ts';
 import { supervise } from './orderers.ts';
 
@@ -38,7 +36,7 @@ export async function setAccess(network: Network, access: Access): Promise<void>
     ...settings,
     api: { ...settings.api, access },
   }));
-  const root = attempt(() => readAnchor(nodeCrypto, readGenesisFile(network.home)));
+  const root = attempt(() => readOwnChain(network.home));
   const isKeyToken = root?.config.settings.hardened === true;
   if (access === 'clients') await createOwnClients(network.home, { isKeyToken });
   await write();

@@ -37,3 +37,14 @@ export const findOwnCard = (home: string): Card | undefined =>
 /** The organisation of a key for which none is named. The client's key on a member's server has that member's name. */
 export const defaultMsp = (home: string, keyFile: string | undefined): string =>
   (keyFile === undefined ? findOwnCard(home)?.name : undefined) ?? clientMsp;
+
+/** The card of each of these orderers, in the order of `ids`. The files may be in any order. */
+export function readSeedCards(files: readonly string[], ids: readonly number[]): Card[] {
+  const cards = files.map(readCard);
+  const found = ids.flatMap((id) => cards.find(({ name }) => name === `orderer${id}`) ?? []);
+  if (found.length === ids.length && cards.length === ids.length) return found;
+  throw new Failure(
+    'usage',
+    `The cards must be those of the orderers ${ids.join(', ') || 'to replace'}, and are those of ${cards.map(({ name }) => name).join(', ')}.`,
+  );
+}

@@ -1,8 +1,6 @@
 /** Creates and changes `clients.json`, and the tokens of a network's own parts. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type ClientEntries,
@@ -18,7 +16,7 @@ import { identityOfToken, keyTokenPrefix } from '../../client/key-connection.ts'
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';
-import { writeDurably } from '../machine/durable-files.ts';
+import { writeDurably, writeSecret } from '../machine/durable-files.ts';
 import { withLock } from '../machine/processes.ts';
 import { clientsFile, orderersTokenFile, tokenFile } from './home.ts';
 
@@ -92,10 +90,7 @@ export async function createOwnClients(
     if (!existsSync(file)) {
       // The orderers on other machines may still use the token of the entry.
       if (name === orderersName && entries.has(name)) continue;
-      await mkdir(dirname(file), { recursive: true, mode: 0o700 });
-      await writeDurably(file, `${createToken(isKeyToken && name === commandLineName)}\n`, {
-        mode: 0o600,
-      });
+      await writeSecret(file, `${createToken(isKeyToken && name === commandLineName)}\n`);
     }
     const credentials = credentialsOfToken(readToken(file));
     const { tokenSha256 } = credentials;

@@ -1,7 +1,7 @@
 /** Creates the files of a local network: keys, block 0, and a folder for each orderer and counter. */
 
 import { randomBytes } from 'node:crypto';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { roles } from '../../api/access/roles.ts';
 import { diskFolder } from '../../base/io/disk.ts';
@@ -12,7 +12,7 @@ import type { Spare } from '../../ledger/config/administrators.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { type Card, consenterOf } from '../../ledger/consortium/card.ts';
-import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { createStore } from '../../ledger/store/disk-store.ts';
@@ -22,7 +22,7 @@ import { createIncarnation } from '../../orderer/recovery/incarnation.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { createHome } from '../machine/create-home.ts';
-import { writeDurably } from '../machine/durable-files.ts';
+import { provideKey } from '../machine/durable-files.ts';
 import { idsUpTo } from '../machine/orderer-ids.ts';
 import { createOwnClients } from './clients.ts';
 import { toCounterEntry } from './counters.ts';
@@ -58,6 +58,8 @@ export type NetworkOptions = Pick<Network, 'channel' | 'basePort' | 'hosts' | 'f
   readonly durability: 'sync' | 'memory';
   /** Transport between the orderers. Default: shm. */
   readonly provider?: Provider;
+  /** For `verbs` with `hosts`: the address of each machine for TCP. Default: `hosts`. */
+  readonly fallback?: readonly string[];
   /** Default: `owner` on one machine, `clients` on several. */
   readonly access?: OrdererConfig['api']['access'];
   /** Default: `isFastPathDefault`. */
@@ -98,8 +100,8 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
   const apis = cards?.map(({ addresses }) => addresses.api.replace(/^https?:\/\//, ''));
   const hosts = apis?.map((address) => address.replace(/:\d+$/, '')) ?? options.hosts;
   const { provider = hosts === undefined ? 'shm' : 'tcp', faultModel = 'byzantine' } = options;
-  const client = await makeKey(keyFile(folder, 'client'));
-  const administrator = await makeKey(keyFile(folder, 'admin'));
+  const client = (await provideKey(keyFile(folder, 'client'))).publicKeyPem;
+  const administrator = (await provideKey(keyFile(folder, 'admin'))).publicKeyPem;
   const orderers = idsUpTo(cards?.length ?? options.orderers);
   const createdHere = cards ? [] : orderers;
   const network = {
@@ -116,7 +118,7 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
     consenterOf(card, index + 1, ordererMsp),
   );
   for (const id of createdHere) {
-    const identity = await makeKey(ordererKeyFile(ordererHome(folder, id)));
+    const identity = (await provideKey(ordererKeyFile(ordererHome(folder, id)))).publicKeyPem;
     const counter =
       faultModel === 'hybrid'
         ? await createCounter(counterHome(folder, id), { isMovable: hosts !== undefined })
@@ -154,7 +156,11 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
   const settings = { api, transport: { provider }, durability };
   await Promise.all(
     createdHere.map((id) =>
-      createOrdererFolder(ordererHome(folder, id), block, createSettings(settings, network, id)),
+      createOrdererFolder(
+        ordererHome(folder, id),
+        block,
+        createSettings(settings, network, id, options.fallback),
+      ),
     ),
   );
   await writeNetwork(folder, network);
@@ -231,12 +237,4 @@ export async function createOrdererFolder(
   await createIncarnation(home);
   await createStore(home);
   await createJournal({ folder: home.folder('journal'), orderer: settings.id, genesis });
-}
-
-/** Writes a new private key, readable by its owner only. Returns the public key in PEM. */
-export async function makeKey(file: string): Promise<string> {
-  const { signer, privateKeyPem } = generateSigner('ed25519');
-  await mkdir(join(file, '..'), { recursive: true, mode: 0o700 });
-  await writeDurably(file, privateKeyPem, { mode: 0o600 });
-  return signer.publicKeyPem;
 }

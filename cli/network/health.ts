@@ -1,16 +1,19 @@
 /** Queries the status and readiness of orderers, as they report it themselves. */
 
 import { hasTypesOf, type Typed } from '../../api/formats/json-schema.ts';
-import type {
-  ChainJson,
-  ClusterJson,
-  HealthJson,
-  ProblemJson,
-} from '../../api/formats/json-types.ts';
 import * as schemas from '../../api/formats/json-types.ts';
-import { isUnusableCounter } from '../../api/formats/json-types.ts';
+import {
+  type ChainJson,
+  type ClusterJson,
+  type HealthJson,
+  isUnusableCounter,
+  type ProblemJson,
+} from '../../api/formats/json-types.ts';
+import { Failure } from '../../base/failure.ts';
 import { defaultFetch, ResponseError, readBody, request } from '../../client/request.ts';
+import type { NextConfig } from '../../ledger/config/config.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
+import { clockAheadMsMax } from '../../ledger/types.ts';
 
 /** After this time, an orderer counts as unreachable. */
 export const requestTimeoutMs = 2_000;
@@ -93,4 +96,44 @@ export function notReadyReasons(health: HealthJson | undefined): string {
     .filter(([, { status, hint }]) => status === 'fail' || hint)
     .map(([name, { observed, hint }]) => `${name}: ${hint || observed}`)
     .join(', ');
+}
+
+/**
+ * Throws a Failure if the clock of the orderer at `url`, or else of this machine, differs too much from those of more
+ * of the `others` than may lie. An orderer with such a clock could not vote.
+ */
+export async function requireSameClock(
+  others: readonly string[],
+  { faultModel }: NextConfig,
+  url?: string,
+): Promise<void> {
+  const [own, offsets] = await Promise.all([
+    url === undefined ? { minMs: 0, maxMs: 0 } : fetchClockOffset(url),
+    Promise.all(others.map(fetchClockOffset)),
+  ]);
+  const leadsMs = {
+    ahead: offsets.map(({ maxMs }) => own.minMs - maxMs),
+    behind: offsets.map(({ minMs }) => minMs - own.maxMs),
+  };
+  for (const [direction, leads] of Object.entries(leadsMs)) {
+    const leadMs = leads.filter((each) => each > clockAheadMsMax).sort((a, b) => b - a)[
+      faultModel.b
+    ];
+    if (leadMs === undefined) continue;
+    throw new Failure(
+      'configuration',
+      `The clock of ${url ? `the orderer at ${url}` : 'this machine'} is about ${Math.round(leadMs / 1000)} s ${direction}, compared with the other orderers, and may differ by ${clockAheadMsMax / 1000} s. Set it, such as with NTP, and run the same command again.`,
+    );
+  }
+}
+
+/** The bounds of how far its clock is ahead of this machine's, by the whole seconds of the header `Date`. NaN if it has none. */
+async function fetchClockOffset(url: string) {
+  const beginMs = Date.now();
+  const signal = AbortSignal.timeout(requestTimeoutMs);
+  const response = await defaultFetch(`${url}/livez`, { signal }).catch(() => undefined);
+  const timeMs = Date.parse(response?.headers.get('date') ?? '');
+  await response?.body?.cancel();
+  // A server may renew that header only once in a second.
+  return { minMs: timeMs - Date.now(), maxMs: timeMs + 2_000 - beginMs };
 }

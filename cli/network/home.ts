@@ -7,6 +7,8 @@ import { dirname, join, resolve } from 'node:path';
 import { succeeds } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { packageFolder } from '../../base/version.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
@@ -76,6 +78,9 @@ export const ownCardFile = (home: string): string => join(home, 'card');
 export const genesisFile = (home: string): string => join(home, 'genesis.block');
 export const readGenesisFile = (home: string): Uint8Array =>
   readStoredFile(genesisFile(home), 'copy it from any machine of the network');
+
+/** What that file has: block 0, and the newest config if it is an anchor. */
+export const readOwnChain = (home: string) => readAnchor(nodeCrypto, readGenesisFile(home));
 /** Where gateways keep the snapshots of a channel by default. `genesis`: the hash of its block 0, in hex. */
 export const localSnapshotFolder = (home: string, genesis: string): string =>
   join(home, 'coordination', genesis.slice(0, 16));

@@ -55,11 +55,12 @@ const listedIds = (
   id: number,
 ): number[] => idsUpTo(hosts?.length ?? Math.max(listedOrderersMin, id, ...orderers));
 
-/** Returns the settings of orderer `id`. */
+/** Returns the settings of orderer `id`. `fallbackHosts`: the machines, at interfaces other than their NICs. */
 export function createSettings(
   { api, transport, ...others }: Omit<OrdererSettings, 'id'>,
   network: Omit<Network, 'channel'>,
   id: number,
+  fallbackHosts = network.hosts,
 ): OrdererSettings {
   const all = listedIds(network, id);
   const endpoints = Object.fromEntries(all.map((id) => [id, apiUrl(network, id)]));
@@ -72,7 +73,13 @@ export function createSettings(
   );
   // TCP is used if the RDMA device fails.
   const fallback =
-    transport.provider === 'verbs' ? transportAddresses(network, 'tcp', all) : undefined;
+    transport.provider === 'verbs'
+      ? transportAddresses(
+          { ...network, ...(fallbackHosts && { hosts: fallbackHosts }) },
+          'tcp',
+          all,
+        )
+      : undefined;
   return {
     ...others,
     id,
@@ -81,6 +88,14 @@ export function createSettings(
     ...(network.tls && { tls: network.tls.settings }),
     transport: { ...transport, addresses, ...(fallback && { fallback }) },
   };
+}
+
+/** Such a fallback still helps if the driver fails, or if the memory for RDMA is used up. */
+export function warnOfSharedFallback(hosts: readonly string[]): void {
+  if (hosts.length === 0) return;
+  console.error(
+    `Warning: at ${hosts.join(', ')}, the fallback to TCP uses the NIC itself, so one broken cable ends both ways. --fallback names addresses of another interface.`,
+  );
 }
 
 /** Gives the orderers of a local network the addresses of a new one, where they lack them. */

@@ -1,7 +1,5 @@
 /** Gives the command line of an existing network a key token. It is a new one, because all orderers have seen the old one. */
 import { once } from 'node:events';
-import { mkdir } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { type ClientEntry, hashToken } from '../../api/access/client-list.ts';
 import { keyCertificateName } from '../../api/formats/key-certificate.ts';
@@ -9,7 +7,7 @@ import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { connectByKey, createRandomIdentity } from '../../client/key-connection.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';
-import { writeDurably } from '../machine/durable-files.ts';
+import { writeSecret } from '../machine/durable-files.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 import { commandLineName, createToken, credentialsOfToken, withoutTokenKey } from './clients.ts';
 import { requestTimeoutMs } from './health.ts';
@@ -37,8 +35,8 @@ export async function renewToken(
       `Nothing was changed: ${refusing} would not accept the new token from commands, because it has a version before 0.5, or is an HTTP proxy. Upgrade or stop that orderer.`,
     );
   const token = createToken(true);
-  await mkdir(dirname(file), { recursive: true, mode: 0o700 });
-  await writeDurably(file, `${token}\n`, { mode: 0o600 });
+
+  await writeSecret(file, `${token}\n`);
   entries.set(name, { ...entry, ...credentialsOfToken(token) });
 }
 

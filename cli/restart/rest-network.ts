@@ -29,7 +29,7 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
 import { recordAddresses, recordMachine, recordMembers } from '../members/addresses.ts';
-import { isListed, memberChannels } from '../members/consenter-change.ts';
+import { entryOf, isListed, memberChannels } from '../members/consenter-change.ts';
 import {
   createJoiningFolder,
   endJoining,
@@ -40,7 +40,6 @@ import {
 import { changeEntry } from '../members/procedure.ts';
 import { stepsForOthers, stepsToInstall } from '../members/remote-join.ts';
 import { layoutOf, listSteps, step } from '../members/remote-steps.ts';
-import { entryOf } from '../members/seeded-orderers.ts';
 import { channelUrl, type Network, ordererHome } from '../network/home.ts';
 import { readNewestConfig } from '../network/newest-config.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
@@ -62,8 +61,20 @@ export type RestartOptions = RestartConsent & {
   /** The keys and addresses of new orderers that the caller installs, by id. */
   readonly ownKeys?: ReadonlyMap<number, TypedOptions>;
   /** For each of `lost`, the card of a container that already runs in its place. */
-  readonly cards?: readonly Card[];
+  readonly cards?: readonly Card[] | undefined;
 };
+
+/** The counters on the cards of the lost orderers count as named ones. Undefined if there are none. */
+export function withCounters(
+  named: NamedCounters | undefined,
+  lost: readonly number[],
+  cards: readonly Card[] = [],
+) {
+  const counters = new Map(named);
+  for (const [index, { counter }] of cards.entries())
+    if (counter) counters.set(lost[index]!, counter);
+  return counters.size > 0 ? counters : undefined;
+}
 
 /** `name`: undefined for the first channel. */
 type StoppedChannel = PreparedChannel & {

@@ -12,7 +12,13 @@ const quotedCharactersMax = 1_000;
 const answerTimeoutMs = 300_000;
 
 /** The shell of the other machine sees only this text. The request goes to standard input. */
-const remoteCommand = `sh -c '[ "$(id -u)" = 0 ] && exec verbatim host; exec sudo -n verbatim host'`;
+const remoteCommand = `sh -c '${[
+  '[ "$(id -u)" = 0 ] && exec verbatim host',
+  // A rule of sudo may allow only this command.
+  'sudo -n -l verbatim host >/dev/null 2>&1 && exec sudo -n verbatim host',
+  // The path of sudo lacks /usr/local/bin on some systems, such as RHEL.
+  'exec sudo -n env PATH=/usr/local/bin:/usr/bin:/bin verbatim host',
+].join('; ')}'`;
 
 const sshOptions = [
   'ClearAllForwardings=yes',

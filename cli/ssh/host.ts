@@ -1,29 +1,42 @@
 /** Carries out the administrator's requests on the machine of an orderer, with the installer of `card` and `join`. */
 
 import { existsSync } from 'node:fs';
-import { mkdir, rename, rm } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../base/failure.ts';
 import { syncEntry } from '../../base/io/durable-folder.ts';
 import { version } from '../../base/version.ts';
+import { hostAndPort } from '../../ledger/config/addresses.ts';
 import { type Card, signCard } from '../../ledger/consortium/card.ts';
-import { generateSigner } from '../../ledger/crypto/node.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { formatIntroduction, introductionFile } from '../../orderer/files/introduction.ts';
 import { writeLimit } from '../channel/disk-limit.ts';
-import { installOrderer, nextKeyFile, ownSettings, tlsFiles } from '../consortium/install.ts';
-import { hasKey, newOrdererFolder, provideCard, provideKey } from '../consortium/own-card.ts';
+import {
+  installOrderer,
+  listenAddress,
+  nextKeyFile,
+  ownSettings,
+  tlsFiles,
+} from '../consortium/install.ts';
+import { newOrdererFolder, provideCard } from '../consortium/own-card.ts';
 import {
   findExitReason,
+  isOrdererRunning,
   provideServiceCounter,
   requireServicePossible,
   startOrderer,
   stopOrderer,
   stopServiceCounter,
 } from '../consortium/service.ts';
-import { useNextKey, writeDurably } from '../machine/durable-files.ts';
+import {
+  hasKey,
+  provideKey,
+  useNextKey,
+  writeDurably,
+  writeSecret,
+} from '../machine/durable-files.ts';
 import { asOwner, readFolderConfig } from '../machine/orderer-folder.ts';
+import { requireFitMachine } from '../machine/ports.ts';
 import { probe } from '../machine/probe.ts';
 import { listOrdererFolders, unitFolder, unitHome, unitOrdererOf } from '../machine/unit.ts';
 import { setAddresses } from '../members/addresses.ts';
@@ -33,6 +46,7 @@ import { findOwnCard } from '../network/card-file.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { ownCardFile } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
+import { waitOut } from '../terminal/progress.ts';
 import { chainOf } from './machines.ts';
 import { cardIn } from './new-orderer.ts';
 import {
@@ -127,8 +141,22 @@ function requireFittingMachine(message: Message, folder: string | undefined): vo
 
 const answerWith = ({ bytes }: Card): Answer => ({ card: Buffer.from(bytes).toString('base64') });
 
-async function createCard({ id, addresses, hasCounter, earlierKey }: CardRequest): Promise<Answer> {
+async function createCard({
+  id,
+  addresses,
+  hasCounter,
+  earlierKey,
+  provider = 'tcp',
+}: CardRequest): Promise<Answer> {
   requireServicePossible(unitHome);
+  const listening = [addresses.api, addresses.transport].map((each) =>
+    listenAddress(hostAndPort(each)),
+  );
+  // The predecessor on this machine keeps its ports until the new orderer is installed.
+  await requireFitMachine(
+    provider,
+    listOrdererFolders(unitHome).some(isOrdererRunning) ? [] : listening,
+  );
   const counter = hasCounter && { counter: await provideServiceCounter(id) };
   const isNewOrderer = !earlierKey || !hasKey(ordererKeyFile(unitFolder(id)), earlierKey);
   const card = await provideCard(unitHome, {
@@ -145,13 +173,9 @@ async function createCard({ id, addresses, hasCounter, earlierKey }: CardRequest
 
 /** Each new orderer gets a new one. Returns the public key. */
 async function provideTlsKey(): Promise<string> {
-  if (!existsSync(nextTlsKeyFile)) {
-    if (existsSync(tls.keyFile) && !existsSync(newOrdererFolder(unitHome)))
-      return loadIdentity(tls.keyFile).publicKeyPem;
-    await mkdir(dirname(tls.keyFile), { recursive: true, mode: 0o700 });
-    await writeDurably(nextTlsKeyFile, generateSigner('p256').privateKeyPem, { mode: 0o600 });
-  }
-  return loadIdentity(nextTlsKeyFile).publicKeyPem;
+  const isInstalled =
+    existsSync(tls.keyFile) && ![nextTlsKeyFile, newOrdererFolder(unitHome)].some(existsSync);
+  return (await provideKey(isInstalled ? tls.keyFile : nextTlsKeyFile, 'p256')).publicKeyPem;
 }
 
 async function install(request: InstallRequest): Promise<void> {
@@ -185,23 +209,19 @@ async function install(request: InstallRequest): Promise<void> {
 
 async function writeFiles(files: SharedFiles): Promise<void> {
   for (const name of sharedNames)
-    if (files[name] !== undefined)
-      await writeDurably(join(unitHome, name), files[name], { mode: 0o600 });
+    if (files[name] !== undefined) await writeSecret(join(unitHome, name), files[name]);
 }
 
 async function start(folder: string): Promise<void> {
   await startOrderer(folder, true);
   const config = readFolderConfig(folder);
   const options = { live: true, hasTls: config.tls.certificateFile !== undefined };
-  for (
-    const endMs = performance.now() + startTimeoutMs;
-    performance.now() < endMs;
-    await sleep(250)
-  ) {
-    if (await probe(config.api.listen, options, '').catch(() => undefined)) return;
+  await waitOut(startTimeoutMs, async () => {
+    if (await probe(config.api.listen, options, '').catch(() => undefined)) return undefined;
     const reason = findExitReason(folder);
-    if (reason !== undefined) throw new Failure('failed', `Its orderer has exited. ${reason}`);
-  }
+    if (reason === undefined) return 'Its orderer does not listen yet.';
+    throw new Failure('failed', `Its orderer has exited. ${reason}`);
+  });
 }
 
 /** Settings override the chain, so those that name an orderer must follow it. Only they have the fallback. */

@@ -2,8 +2,6 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Failure } from '../../base/failure.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { useCredentials } from '../client/credentials.ts';
 import { operationsPortOffset } from '../machine/ports.ts';
 import { withLock } from '../machine/processes.ts';
@@ -17,7 +15,7 @@ import {
   type Network,
   openNetwork,
   ordererHome,
-  readGenesisFile,
+  readOwnChain,
   transportPort,
 } from '../network/home.ts';
 import {
@@ -32,12 +30,13 @@ import { onEach } from './connection.ts';
 import { chainOf } from './machines.ts';
 import {
   adviseAbout,
+  createNetworkAuthority,
   fetchCard,
   installAt,
   type NewOrderer,
   requireOwnMachines,
+  tlsSettings,
 } from './new-orderer.ts';
-import { createNetworkAuthority, tlsSettings } from './tls.ts';
 
 type Options = NetworkOptions & { readonly hosts: readonly string[] };
 
@@ -57,7 +56,7 @@ export function initBySsh(
       ? findUninstalled(existing)
       : createNetwork(home, destinations, options));
     useCredentials();
-    const { consenters } = readAnchor(nodeCrypto, readGenesisFile(home)).config;
+    const { consenters } = readOwnChain(home).config;
     await onEach(orderers, async (orderer) => {
       requireFoundingKey(home, orderer);
       await installAt(home, orderer, consenters);
@@ -112,6 +111,7 @@ async function createNetwork(
         transport: `${host}:${transportPort(options)}`,
       },
       hasCounter: options.faultModel === 'hybrid',
+      provider,
     }),
   );
   requireOwnMachines(orderers);
@@ -136,7 +136,7 @@ async function createNetwork(
       const model = ordererHome(folder, id);
       await mkdir(model);
       await writeJson(settingsFile(model), {
-        ...createSettings(common, network, id),
+        ...createSettings(common, network, id, options.fallback),
         operations,
         drainSeconds,
       });

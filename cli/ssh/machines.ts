@@ -3,18 +3,15 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { withLock } from '../machine/processes.ts';
 import { readClients } from '../network/clients.ts';
-import { clientsFile, openNetwork, readGenesisFile } from '../network/home.ts';
+import { clientsFile, openNetwork, readOwnChain } from '../network/home.ts';
 import { ask, onEach } from './connection.ts';
 import { type SharedFiles, sharedNames } from './requests.ts';
 
 /** Each request names the chain, so that a mistyped host cannot change an orderer of another network. */
-export const chainOf = (home: string): string =>
-  toHex(readAnchor(nodeCrypto, readGenesisFile(home)).genesis.hash);
+export const chainOf = (home: string): string => toHex(readOwnChain(home).genesis.hash);
 
 /** Throws a Failure if the orderers would reject the list of clients. */
 export function readSharedFiles(home: string): SharedFiles {

@@ -1,21 +1,26 @@
 /** The two steps of a new orderer on another machine: it makes its keys and shows its card, and is then installed. */
-import { createPublicKey } from 'node:crypto';
+import { createPublicKey, randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { addressesError, isSamePlace } from '../../ledger/config/addresses.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { type Card, parseCard } from '../../ledger/consortium/card.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { clockAheadMsMax } from '../../ledger/types.ts';
+import { readTextFile } from '../../orderer/files/text-file.ts';
+import { tlsFiles } from '../consortium/install.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
+import { writeDurably, writeSecret } from '../machine/durable-files.ts';
 import { unitName } from '../machine/unit.ts';
-import { openNetwork, readGenesisFile } from '../network/home.ts';
+import { caFile, openNetwork, readGenesisFile } from '../network/home.ts';
 import { type PerConsenter, readSettings } from '../network/orderer-settings.ts';
 import { fetchChannelState } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { ask } from './connection.ts';
 import { chainOf, readSharedFiles } from './machines.ts';
 import type { Answer, CardRequest } from './requests.ts';
-import { certifyHost } from './tls.ts';
 
 export type NewOrderer = {
   readonly id: number;
@@ -24,9 +29,6 @@ export type NewOrderer = {
   /** The public key for its certificate, in PEM. */
   readonly tlsKey: string;
 };
-
-/** Orderers refuse the blocks of one whose clock differs by more. */
-const clockDifferenceMsMax = 2_000;
 
 export function cardIn({ card = '' }: Answer, destination: string): Card {
   const parsed = parseCard(nodeCrypto, Uint8Array.from(Buffer.from(card, 'base64')));
@@ -64,10 +66,10 @@ export async function fetchCard(
   if (!isAsRequested)
     throw new Failure('unverified', `${destination} sent another card than was requested.`);
   const timeMs = Date.parse(answer.time ?? '');
-  if (Math.max(beginMs - timeMs, timeMs - Date.now()) > clockDifferenceMsMax)
+  if (Math.max(beginMs - timeMs, timeMs - Date.now()) > clockAheadMsMax)
     throw new Failure(
       'configuration',
-      `The clock of ${destination} differs from this machine's by more than ${clockDifferenceMsMax / 1000} s: it shows ${new Date(timeMs).toISOString()}.`,
+      `The clock of ${destination} differs from this machine's by more than ${clockAheadMsMax / 1000} s: it shows ${new Date(timeMs).toISOString()}. Set both clocks, such as with NTP.`,
     );
   return { id, destination, card, tlsKey: publicKeyIn(answer, destination, 'ec') };
 }
@@ -122,3 +124,33 @@ export async function installAt(
 
 export const adviseAbout = (id: number, destination: string): string =>
   `Check the firewall of ${destination}, and \`journalctl --unit ${unitName(id)}\` there. Then run the same command again.`;
+
+export const tlsSettings = { ...tlsFiles('..'), caFile: caFile('..') };
+
+const authorityFile = (home: string, ending: 'crt' | 'key'): string =>
+  join(home, 'admin', `ca.${ending}`);
+
+/** The key of this CA stays with the administrator, and certifies keys that stay on their machines. */
+export async function createNetworkAuthority(home: string): Promise<void> {
+  const { createAuthority } = await import('../fabric/certificate.ts');
+  const commonName = `Verbatim network ${randomBytes(8).toString('hex')}`;
+  const { certificate, privateKey } = await createAuthority({ commonName });
+  await writeSecret(authorityFile(home, 'key'), privateKey);
+  // Operators may add other CAs to the second file.
+  for (const file of [authorityFile(home, 'crt'), caFile(home)])
+    await writeDurably(file, certificate);
+}
+
+/** Undefined if the network has no CA of its own. `host` is what the administrator has named, and no claim of that machine. */
+async function certifyHost(
+  home: string,
+  host: string,
+  publicKey: string,
+): Promise<string | undefined> {
+  if (!existsSync(authorityFile(home, 'crt'))) return undefined;
+  const { certifyKey } = await import('../fabric/certificate.ts');
+  const certificate = readTextFile(authorityFile(home, 'crt'));
+  const privateKey = readTextFile(authorityFile(home, 'key'));
+  const purpose = { kind: 'tls', hosts: [host] } as const;
+  return certifyKey({ certificate, privateKey }, { commonName: 'orderer' }, purpose, publicKey);
+}

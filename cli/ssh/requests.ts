@@ -2,6 +2,7 @@
 import { attempt } from '../../base/attempt.ts';
 import type { Addresses } from '../../ledger/config/addresses.ts';
 import type { Addresses as TypedAddresses } from '../members/remote-steps.ts';
+import type { Provider } from '../network/home.ts';
 import type { OrdererSettings, PerConsenter } from '../network/orderer-settings.ts';
 
 /** The files that all orderers have beside block 0, and that change. */
@@ -14,6 +15,7 @@ export type CardRequest = {
   readonly id: number;
   readonly addresses: Addresses;
   readonly hasCounter: boolean;
+  readonly provider?: Provider | undefined;
   /** The key that an interrupted command may have installed already. */
   readonly earlierKey?: string | undefined;
 };

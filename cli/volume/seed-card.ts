@@ -4,10 +4,9 @@ import { Failure } from '../../base/failure.ts';
 import { addressesError } from '../../ledger/config/addresses.ts';
 import { type Card, signCard } from '../../ledger/consortium/card.ts';
 import { parseCounter } from '../../ledger/counters.ts';
-import { generateSigner } from '../../ledger/crypto/node.ts';
-import { keyFilesOf, loadIdentity } from '../../orderer/files/identity.ts';
+import { keyFilesOf } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
-import { writeDurably } from '../machine/durable-files.ts';
+import { provideKey } from '../machine/durable-files.ts';
 import { newKeyFile, readSeedConfig, type SeedOptions } from './seed.ts';
 
 /** Keeps a key that exists. `entryFile`: what `verbatim server counter seed` has written, if it exists. */
@@ -31,9 +30,8 @@ export async function seedCard(
   if (entry !== undefined && counter === undefined)
     throw new Failure('configuration', `${entryFile} is not the entry of a counter.`);
   const file = existsSync(key) ? key : newKeyFile(home);
-  if (!existsSync(file))
-    await writeDurably(file, generateSigner('ed25519').privateKeyPem, { mode: 0o600 });
+
   // Kubernetes may open the files of a volume to the group of the pod, and an orderer rejects such a key.
   for (const each of keyFilesOf(file).filter(existsSync)) chmodSync(each, 0o600);
-  return signCard({ name: `orderer${id}`, addresses, counter }, loadIdentity(file));
+  return signCard({ name: `orderer${id}`, addresses, counter }, await provideKey(file));
 }

@@ -18,7 +18,7 @@ import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { readTrustedGenesis } from '../client/connection.ts';
-import { writeDurably } from '../machine/durable-files.ts';
+import { writeSecret } from '../machine/durable-files.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import {
   createFolderOrVolume,
@@ -150,7 +150,7 @@ function readKeys(file: string): Keys {
 async function writeKeys(file: string, { current, next }: Keys): Promise<void> {
   const write = async (path: string, pem: string): Promise<void> => {
     if (existsSync(path) && readFileSync(path, 'utf8') === pem) return;
-    await writeDurably(path, pem, { mode: 0o600 });
+    await writeSecret(path, pem);
   };
   await write(file, current);
   if (next === undefined) await rm(`${file}.next`, { force: true });

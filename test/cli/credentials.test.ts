@@ -8,7 +8,7 @@ import {
   useOrdererKey,
 } from '../../cli/client/credentials.ts';
 import { urlsOf } from '../../cli/client/responders.ts';
-import { makeKey } from '../../cli/network/create-network.ts';
+import { provideKey } from '../../cli/machine/durable-files.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { ConfigChain, delta } from '../ledger/consortium/config-chain.ts';
@@ -30,7 +30,7 @@ t.test('credentials: the other members of a consortium do not get an ordinary to
 t.test(
   "credentials: a member's server shows its orderer's key to all others, even to given ones",
   async (t) => {
-    const id = publicKeyId(await makeKey(join(home, 'key.pem')));
+    const id = publicKeyId((await provideKey(join(home, 'key.pem'))).publicKeyPem);
     process.env['VERBATIM_API'] = `${own},${other}`;
     useOrdererKey(join(home, 'key.pem'), own);
     t.strictSame([own, other, `${own}0`].map(hasToken), [true, false, false]);

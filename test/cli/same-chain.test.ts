@@ -1,7 +1,6 @@
 /** The comparison of a new orderer's chain with that of the members. The clock is that of the test. */
 import t from 'tap';
-import { admitOrderer, describeSetAside } from '../../cli/members/procedure.ts';
-import { findOtherChain } from '../../cli/members/same-chain.ts';
+import { admitOrderer, describeSetAside, findOtherChain } from '../../cli/members/procedure.ts';
 
 t.test('new orderer: its newest block must be that of most members', async (t) => {
   let nowMs = 0;

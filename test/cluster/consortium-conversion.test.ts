@@ -6,7 +6,7 @@ import t from 'tap';
 import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
-import { provideKey } from '../../cli/consortium/own-card.ts';
+import { provideKey } from '../../cli/machine/durable-files.ts';
 import {
   apiUrl,
   caFile,

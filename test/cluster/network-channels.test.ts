@@ -15,8 +15,8 @@ import t, { type Test } from 'tap';
 import { openAdministration } from '../../cli/channel/administration.ts';
 import { changeConfig, fetchConfig } from '../../cli/channel/config-change.ts';
 import { useCredentials } from '../../cli/client/credentials.ts';
+import { provideKey } from '../../cli/machine/durable-files.ts';
 import { createOwnClients } from '../../cli/network/clients.ts';
-import { makeKey } from '../../cli/network/create-network.ts';
 import {
   apiUrl,
   channelFile,
@@ -112,7 +112,9 @@ t.test('administrator: a spare key replaces a lost one, also after an interrupti
     stderr: /cannot remove itself/,
   });
   // What an interrupted command leaves: only the first channel lists the next key.
-  const administrators = [serializedIdentity(clientMsp, await makeKey(`${adminKey}.next`))];
+  const administrators = [
+    serializedIdentity(clientMsp, (await provideKey(`${adminKey}.next`)).publicKeyPem),
+  ];
   await changeConfig(await openAdministration(), () => ({ administrators }));
   await succeed(t, 'network settings window=512');
   const lost = join(home, 'lost.pem');
