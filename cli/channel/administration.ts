@@ -11,7 +11,7 @@ import { withLock } from '../machine/processes.ts';
 import { fetchHeight } from '../network/health.ts';
 import {
   apiUrl,
-  channelUrl,
+  channelUrls,
   findNetwork,
   keyFile,
   type Network,
@@ -43,6 +43,10 @@ export function administer<T>(
 ): Promise<T> {
   return withLock(`change ${networkHome()}`, async () => change(await openAdministration(key)));
 }
+
+/** The same, for a change that begins with a survey. */
+export const changeNetwork = <T>(key: string | undefined, change: (survey: Survey) => Promise<T>) =>
+  administer(key, async (administration) => change(await surveyNetwork(administration)));
 
 export async function openAdministration(key?: string): Promise<Administration> {
   const home = networkHome();
@@ -78,11 +82,10 @@ export async function findRemoteUrls(): Promise<string[] | undefined> {
 /** `name`: undefined for the first channel. Throws a Failure if no orderer is running. */
 export function accessTo(administration: Administration, name: string | undefined): Administration {
   const { urls, home } = administration;
-  const isFirst = name === (channelInUrls() ?? findNetwork(home)?.channel);
   if (urls.length > 0)
     return {
       ...administration,
-      urls: urls.map((url) => channelUrl(url, isFirst ? undefined : name)),
+      urls: channelUrls(urls, name, channelInUrls() ?? findNetwork(home)?.channel),
     };
   throw new Failure(
     'unreachable',
@@ -97,9 +100,10 @@ export async function fetchMembers(urls: readonly string[], options?: SurveyOpti
 }
 
 export async function surveyNetwork(
-  administration: Administration,
+  given?: Administration,
   options?: SurveyOptions,
 ): Promise<Survey> {
+  const administration = given ?? (await openAdministration());
   const { urls } = accessTo(administration, undefined);
   const { config, responders } = await fetchMembers(urls, options);
   const installations = await fetchInstallations(responders);

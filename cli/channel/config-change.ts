@@ -35,8 +35,13 @@ import { fetchChain } from '../network/health.ts';
 import { recordNewestConfig } from '../network/newest-config.ts';
 import { fileFailure } from '../terminal/file-errors.ts';
 import { Progress, pauseAfterPoll } from '../terminal/progress.ts';
-import { findQuorumProblem, requireQuorum } from './quorum-check.ts';
-import { type Membership, restVoters, type VoterRules } from './rest-voters.ts';
+import {
+  findQuorumProblem,
+  type Membership,
+  requireQuorum,
+  restVoters,
+  type VoterRules,
+} from './quorum-check.ts';
 
 /** Maximum time without a new block until an orderer that responds uses the new config. */
 const activationTimeoutMs = 60_000;

@@ -4,12 +4,18 @@
  * and could then vote twice. An instance may come from the orderer, because a wrong one keeps only that orderer
  * from voting.
  */
+
 import type { CounterJson } from '../../api/formats/json-types.ts';
 import { Failure, throwFailures } from '../../base/failure.ts';
 import { formatAddress, toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { type CounterEntry, formatCounter, parseCounter } from '../../ledger/counters.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { fetchReport } from '../client/installations.ts';
+import type { Responder } from '../client/responders.ts';
+import { fetchCluster } from '../network/health.ts';
+import { counterHome, type Network } from '../network/home.ts';
+import { provideCounter } from '../supervisor/counters.ts';
 import { waitOut } from '../terminal/progress.ts';
 
 /** Time for an orderer to connect to a counter that was started just now. */
@@ -137,3 +143,27 @@ function readCounter(report: CounterJson | undefined): CounterEntry | string {
   if (isPending) return 'the counter is opening an epoch, or drawing a new instance';
   return (isReachable && parseCounter(`${key}:${instance}`)) || String(problem).replace(/\.$/, '');
 }
+
+/** In a local network, the counters in its folder, which are created and started. Otherwise the typed ones. */
+export async function nameCounters(
+  local: Network | undefined,
+  { channel, consenters }: Pick<ChannelConfig, 'channel' | 'consenters'>,
+  typed: NamedCounters = new Map(),
+): Promise<NamedCounters> {
+  requireNamedMembers(consenters, typed);
+  requireOtherMachines(local !== undefined, typed);
+  if (local === undefined) return typed;
+  const provide = async ({ id }: { readonly id: number }) =>
+    [id, await provideCounter(counterHome(local.home, id), id, channel)] as const;
+  return new Map(await Promise.all(consenters.map(provide)));
+}
+
+export const counterSourceOf = ({ id, url }: Pick<Responder, 'id' | 'url'>): CounterSource => ({
+  id,
+  address: url,
+  async fetchCounter() {
+    const report = await fetchReport(url);
+    // The status of the cluster needs no role operator, but may be up to a second old.
+    return (report.kind === 'reported' ? report.installation : await fetchCluster(url)).counter;
+  },
+});

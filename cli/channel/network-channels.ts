@@ -38,8 +38,13 @@ import {
   inEach,
   requireOwner,
 } from './config-change.ts';
-import { type NamedCounters, withNamedCounters, withRunningCounters } from './counters.ts';
-import { counterSourceOf, nameCounters } from './rest-counters.ts';
+import {
+  counterSourceOf,
+  type NamedCounters,
+  nameCounters,
+  withNamedCounters,
+  withRunningCounters,
+} from './counters.ts';
 import { findClientKey, requireOwnRules } from './writers.ts';
 
 /** The channels of each orderer that responds, by its id. */

@@ -6,12 +6,7 @@ import { Command } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { type Addresses, addressesError } from '../../ledger/config/addresses.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
-import {
-  administer,
-  findEndpoints,
-  type Survey,
-  surveyNetwork,
-} from '../channel/administration.ts';
+import { changeNetwork, findEndpoints, type Survey } from '../channel/administration.ts';
 import { prepareChange } from '../channel/network-channels.ts';
 import { loopbackRule } from '../consortium/review.ts';
 import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
@@ -61,7 +56,7 @@ export const publishCommand = changeCommand('publish')
   .description('list the addresses of all orderers in the chain, so that other parties can join')
   .addHelpText('after', exampleHelp('verbatim network publish'))
   .action(async ({ key }) => {
-    await administer(key, async (orderers) => publishAddresses(await surveyNetwork(orderers)));
+    await changeNetwork(key, publishAddresses);
     console.log('All channels list the addresses of their orderers.');
   });
 

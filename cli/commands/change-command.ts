@@ -1,8 +1,16 @@
-/** What the commands that change a channel config share: the key, and the channel. */
+/** What an owner's commands that change a config share: the key, the channel, and what a member uses in their place. */
+import type { CommandUnknownOpts } from 'commander';
 import { Command } from 'commander';
+import { attempt } from '../../base/attempt.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { accessTo, administer, openAdministration } from '../channel/administration.ts';
-import { type ChannelAccess, fetchConfig } from '../channel/config-change.ts';
+import {
+  type ChannelAccess,
+  fetchConfig,
+  requireOwner,
+  setMemberForm,
+} from '../channel/config-change.ts';
+import { findOwnAnchor } from '../client/anchors.ts';
 import { channelOption } from '../client/connection.ts';
 import type { FlagsOf } from '../terminal/output.ts';
 
@@ -29,4 +37,33 @@ export function withAccess<T>(
 /** The config in force. It does not wait for a change that is under way. */
 export async function readConfig({ channel }: ChangeFlags): Promise<ChannelConfig> {
   return fetchConfig(accessTo(await openAdministration(), channel).urls);
+}
+
+/** By the last two words of the owner's command. */
+const memberForms: Readonly<Record<string, string>> = {
+  'network add': 'propose add <card>',
+  'network remove': 'propose remove <member>',
+  'network replace':
+    'move <member> --host <host> --anchor <file>` for a lost server, and to replace a member `verbatim consortium propose replace <member> <card>',
+  'network restart': 'propose restart <cards...>',
+  'network settings': 'propose settings <name=value...>',
+  'network allow': 'propose writers add <file>',
+  'network rekey': 'rekey',
+  'network move': 'move --host <host>',
+  'writers add': 'propose writers add <file>',
+  'writers remove': 'propose writers remove <writer>',
+  'channels add': 'propose channel <name>',
+  'channels remove': 'propose channel <name> --remove',
+  'administrator replace': 'propose key <member> <file>',
+};
+
+/** It asks no orderer. If the anchor is too old, or may be of another network, the command fails once it has the config. */
+export function refuseInConsortium(command: CommandUnknownOpts): void {
+  const form = memberForms[`${command.parent?.name()} ${command.name()}`];
+  const isReading = command.name() === 'settings' && command.args.length === 0;
+  if (form === undefined || isReading) return;
+  setMemberForm(form);
+  if (process.env['VERBATIM_API']) return;
+  const anchor = attempt(() => findOwnAnchor(undefined));
+  if (anchor !== undefined) requireOwner(anchor);
 }

@@ -15,10 +15,10 @@ import {
   credentialsOfToken,
   hasOrderersEntry,
   readClients,
+  renewToken,
   writeClients,
 } from '../network/clients.ts';
 import { type Access, clientsFile, tokenFile } from '../network/home.ts';
-import { renewToken } from '../network/token-renewal.ts';
 import { requireDestination } from '../ssh/connection.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 

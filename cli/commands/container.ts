@@ -6,8 +6,7 @@ import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { probe } from '../machine/probe.ts';
 import { formatCard } from '../network/card-file.ts';
 import { exampleHelp } from '../terminal/output.ts';
-import { type SeedResult, seedOrderer } from '../volume/seed.ts';
-import { seedCard } from '../volume/seed-card.ts';
+import { type SeedResult, seedCard, seedOrderer } from '../volume/seed.ts';
 import { recordsAt } from '../volume/seed-records.ts';
 
 const homeOption = () =>

@@ -16,7 +16,11 @@ import {
   signChange,
   switchSetting,
 } from '../fabric/change-consenters.ts';
-import { createModelChange, createUncheckedChange } from '../fabric/change-fault-model.ts';
+import {
+  changeFaultModel,
+  createModelChange,
+  createUncheckedChange,
+} from '../fabric/change-fault-model.ts';
 import {
   addOrderer,
   changeSwitch,
@@ -25,7 +29,6 @@ import {
 } from '../fabric/change-orderers.ts';
 import { readCertificates } from '../fabric/create-network.ts';
 import { type FabricNetwork, fabricHome, openFabricNetwork } from '../fabric/home.ts';
-import { changeFaultModel } from '../fabric/network-fault-model.ts';
 import { parseMspFolder } from '../fabric/options.ts';
 import {
   type ChannelAccess,

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { Failure, throwFailures } from '../../base/failure.ts';
+import { provideRestartCounters, recordRestartCounters } from '../fabric/counters.ts';
 import {
   administratorFolder,
   channelFolder,
@@ -17,10 +18,9 @@ import {
   superviseFabric,
 } from '../fabric/orderers.ts';
 import { connectToAdminPorts, readAdminTls } from '../fabric/participation.ts';
-import type { PeerAccess } from '../fabric/peer-blocks.ts';
 import { createdOrganisations, peerEnvironment } from '../fabric/peer-environment.ts';
 import { type RestartOptions, restartChannel } from '../fabric/restart.ts';
-import { provideRestartCounters, recordRestartCounters } from '../fabric/restart-counters.ts';
+import type { PeerAccess } from '../fabric/restart-peers.ts';
 import { normaliseAddress } from '../machine/addresses.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { withLock } from '../machine/processes.ts';

@@ -35,10 +35,9 @@ import { faultModelIn } from '../machine/network-file.ts';
 import { idsUpTo, orderersMax, requireOrdererCount } from '../machine/orderer-ids.ts';
 import { requireFreePorts } from '../machine/ports.ts';
 import { requireChannelName } from '../network/channels.ts';
-import { createOwnClients } from '../network/clients.ts';
+import { createOwnClients, findRefusalOfKeys } from '../network/clients.ts';
 import { networkBasePort, type Provider } from '../network/home.ts';
 import { fabricRemedy, missingSettingNotes } from '../network/recommended-settings.ts';
-import { findRefusalOfKeys } from '../network/token-renewal.ts';
 import { otherTerminalLines } from '../terminal/other-terminal.ts';
 import {
   describeFaultModel,
@@ -47,6 +46,7 @@ import {
   fastPathOption,
   faultModelOption,
   integerParser,
+  printData,
   providerOption,
 } from '../terminal/output.ts';
 import { accessCommands } from './access.ts';
@@ -303,7 +303,7 @@ const env = new Command('env')
   .action((name, { peer }) => {
     const network = openNetwork();
     const organisation = findOrganisation(network, name);
-    console.log(exportLines(peerEnvironment(network, organisation, peer ? 'peer' : 'admin')));
+    printData(`${exportLines(peerEnvironment(network, organisation, peer ? 'peer' : 'admin'))}\n`);
   });
 
 const network = new Command('network')

@@ -4,10 +4,10 @@ import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { configsUpTo } from '../../client/light/configs.ts';
-import { administer, type Survey, surveyNetwork } from '../channel/administration.ts';
+import { changeNetwork, type Survey } from '../channel/administration.ts';
 import { fetchConfig } from '../channel/config-change.ts';
+import { confirmFinalChanges, describeFinalChanges } from '../channel/consequences.ts';
 import { type ChannelFit, fitChannel, writeLimit } from '../channel/disk-limit.ts';
-import { confirmFinalChanges, describeFinalChanges } from '../channel/final-changes.ts';
 import { fetchConfigs, prepareChange } from '../channel/network-channels.ts';
 import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
 import { findNetwork } from '../network/home.ts';
@@ -38,8 +38,7 @@ export const limitCommand = changeCommand('limit')
   )
   .addHelpText('after', exampleHelp('verbatim network limit 500'))
   .action((gigabytes, { key, yes }) =>
-    administer(key, async (administration) => {
-      const survey = await surveyNetwork(administration);
+    changeNetwork(key, async (survey) => {
       const configs = await fetchConfigs(survey);
       const limit = { bytes: gigabytes * 1e9, channelCount: configs.length };
       const fits = configs.map((config) => fitChannel(config, limit));

@@ -2,22 +2,16 @@
 import { Command, Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { describeKey } from '../../ledger/consortium/describe-change.ts';
-import { holdsKeyOf } from '../consortium/install.ts';
+import { addressesAt, holdsKeyOf, provideCard, requireServerHome } from '../consortium/install.ts';
 import { type JoinFlags, joinNetwork } from '../consortium/join.ts';
-import { addressesAt, provideCard, requireServerHome } from '../consortium/own-card.ts';
 import { type OwnChange, proposeOwnChange } from '../consortium/own-change.ts';
 import { formatProposal, readProposal } from '../consortium/proposal-file.ts';
 import { requireServicePossible, stopOrderer } from '../consortium/service.ts';
-import {
-  openSigner,
-  readMemberKey,
-  type SignerFlags,
-  signingCommand,
-} from '../consortium/signer.ts';
+import { openSigner, type SignerFlags, signingCommand } from '../consortium/signer.ts';
 import { requireFitMachine } from '../machine/ports.ts';
 import { withLock } from '../machine/processes.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
-import { formatCard } from '../network/card-file.ts';
+import { formatCard, readPublicKeyFile } from '../network/card-file.ts';
 import { serverHome } from '../network/home.ts';
 import { exampleHelp, integerParser, parseCounterOption } from '../terminal/output.ts';
 import { anchorOption } from './proposals.ts';
@@ -68,7 +62,7 @@ const card = new Command('card')
         addresses,
         counter,
         isNewOrderer: newOrderer,
-        ...(member !== undefined && { memberKey: readMemberKey(member), hasClient: true }),
+        ...(member !== undefined && { memberKey: readPublicKeyFile(member), hasClient: true }),
       });
       console.error(`The orderer's key ${describeKey(ordererKey)} stays in ${home}.`);
       const installed = listOrdererFolders(home).find((each) => holdsKeyOf(each, { ordererKey }));

@@ -10,8 +10,8 @@ import { readSeedCards } from '../network/card-file.ts';
 import { findNetwork, type Network, networkHome } from '../network/home.ts';
 import { restartNetwork, withCounters } from '../restart/rest-network.ts';
 import { acceptLossOption, toAcceptedLosses } from '../restart/risks.ts';
-import { attachMachines } from '../ssh/attach.ts';
 import { joinBySsh, rekeyBySsh, removeBySsh, restartBySsh } from '../ssh/changes.ts';
+import { attachMachines } from '../ssh/machines.ts';
 import {
   countersOption,
   exampleHelp,

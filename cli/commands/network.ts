@@ -46,16 +46,15 @@ import {
   providerOption,
   writersOption,
 } from '../terminal/output.ts';
-import { accessCommands } from './access.ts';
+import { accessCommands, tlsCommand } from './access.ts';
 import { addressCommand, publishCommand } from './address.ts';
 import { administratorCommand } from './administrator.ts';
+import { refuseInConsortium } from './change-command.ts';
 import { channelsCommand } from './channels.ts';
 import { limitCommand } from './limit.ts';
 import { memberCommands } from './members.ts';
-import { refuseInConsortium } from './owner-commands.ts';
 import { type NetworkKind, processCommands } from './processes.ts';
 import { settingsCommand } from './settings.ts';
-import { tlsCommand } from './tls.ts';
 import { allowCommand, writersCommand } from './writers.ts';
 
 const defaults = { channel: 'main', writers: 'listed', durability: 'sync' } as const;

@@ -4,7 +4,9 @@ import { Failure } from '../../base/failure.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
 import type { ChannelTerms } from '../../ledger/consortium/terms.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
+import { findQuorumProblem, restVoters } from '../channel/quorum-check.ts';
 import { findFingerprint, withoutKey, withWriter } from '../channel/writers.ts';
+import { networkUrls } from '../client/connection.ts';
 import { applyProposal } from '../consortium/apply.ts';
 import { approveChange } from '../consortium/approve.ts';
 import * as changes from '../consortium/changes.ts';
@@ -12,8 +14,9 @@ import { dayMs, draftChange, fetchConfigs, validDaysDefault } from '../consortiu
 import { formatProposal, type Proposal, readProposal } from '../consortium/proposal-file.ts';
 import { applyRestart, approveRestart, proposeRestart, runRestart } from '../consortium/restart.ts';
 import { describeApprovals, reviewBeforeSigning } from '../consortium/review.ts';
-import { readMemberKey, signingCommand } from '../consortium/signer.ts';
-import { readCard } from '../network/card-file.ts';
+import { signingCommand } from '../consortium/signer.ts';
+import { readCard, readPublicKeyFile } from '../network/card-file.ts';
+import { channelUrls } from '../network/home.ts';
 import { acceptLossOption } from '../restart/risks.ts';
 import { exampleHelp, integerParser, parseOrdererId } from '../terminal/output.ts';
 import { parseSettings, withFittingBatches } from './settings.ts';
@@ -49,7 +52,7 @@ type Flags = {
 type Configs = readonly VerifiedConfig[];
 
 /** Prints the file to standard output, and its meaning to standard error. */
-function printProposal(
+async function printProposal(
   configs: Configs,
   { days }: Flags,
   create: (configs: Configs) => ChannelTerms[],
@@ -67,15 +70,25 @@ function printProposal(
   const review = reviewBeforeSigning(proposal, chains);
   process.stdout.write(formatProposal(proposal));
   console.error([...review.lines, describeApprovals(review)].join('\n'));
+  // Only a note: the proposal is valid for days, and the orderers may be back by then.
+  for (const { chain, after } of review.effects) {
+    if (chain === undefined) continue;
+    const urls = channelUrls(networkUrls(), after.channel, configs[0]!.channel);
+    const problem = await findQuorumProblem(
+      restVoters({ urls, isReachable: () => true }, chain.config, after),
+    );
+    if (problem)
+      return console.error(`Note: it could not take effect in ${after.channel} now. ${problem}`);
+  }
 }
 
 async function proposeForAll(flags: Flags, create: (configs: Configs) => ChannelTerms[]) {
-  printProposal(await fetchConfigs(flags.only), flags, create);
+  await printProposal(await fetchConfigs(flags.only), flags, create);
 }
 
 async function proposeForOne(flags: Flags, create: (config: VerifiedConfig) => ChannelTerms[]) {
   const configs = await fetchConfigs(flags.channel === undefined ? [] : [flags.channel]);
-  printProposal(configs, flags, () => create(configs.at(-1)!));
+  await printProposal(configs, flags, () => create(configs.at(-1)!));
 }
 
 const aboutMember = 'name of the member, or number of its orderer';
@@ -85,7 +98,7 @@ const network = proposing('network', 'found a network without an owner', 'networ
   .option('--channel <name>', 'name of the first channel', 'main')
   .action((files, flags) => {
     const cards = files.map((file) => readCard(file));
-    printProposal([], flags, () => changes.foundNetwork(flags.channel, cards));
+    return printProposal([], flags, () => changes.foundNetwork(flags.channel, cards));
   });
 
 const add = proposingForAll(
@@ -119,7 +132,7 @@ const key = proposingForAll('key', "replace a member's key, even a lost one", 'k
   .argument('<member>', aboutMember)
   .argument('<file>', 'its new public key, which must approve, too')
   .action((who, file, flags) => {
-    const pem = readMemberKey(file);
+    const pem = readPublicKeyFile(file);
     return proposeForAll(flags, (configs) => changes.changeKey(configs, who, pem));
   });
 

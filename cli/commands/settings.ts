@@ -19,16 +19,18 @@ import {
   fetchConfig,
   findAdministrator,
 } from '../channel/config-change.ts';
-import type { NamedCounters } from '../channel/counters.ts';
+import {
+  confirmFinalChanges,
+  describeFinalChanges,
+  describeNeeds,
+} from '../channel/consequences.ts';
+import { counterSourceOf, type NamedCounters, nameCounters } from '../channel/counters.ts';
 import { describeUnfitLimit, findLimit, fitToOwnLimit } from '../channel/disk-limit.ts';
 import {
   checkMembersInModel,
   describeModelChange,
   describeNewCounters,
 } from '../channel/fault-model.ts';
-import { confirmFinalChanges, describeFinalChanges } from '../channel/final-changes.ts';
-import { describeNeeds } from '../channel/needs.ts';
-import { counterSourceOf, nameCounters } from '../channel/rest-counters.ts';
 import { writersAfterAnyone } from '../channel/writers.ts';
 import { findResponders } from '../client/responders.ts';
 import { recordMembers } from '../members/addresses.ts';

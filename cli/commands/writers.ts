@@ -5,7 +5,6 @@ import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { removeUnfinished } from '../../base/io/durable-write.ts';
-import { escapeText } from '../../base/terminal-text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
@@ -38,7 +37,7 @@ export const anyoneWarning = `With writers=anyone, signatures of transactions ar
 export function printWriters(config: ChannelConfig): void {
   const rows = describeWriters(config).map(({ fingerprint, mspId, orderer, identity }) => ({
     fingerprint,
-    msp: escapeText(mspId).replace(/\s/g, ' '),
+    msp: mspId.replace(/\s/g, ' '),
     form: isCertificate(identity) ? 'certificate' : 'key',
     owner: orderer === null ? 'client' : `orderer ${orderer}`,
   }));

@@ -16,7 +16,6 @@ import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { findOwnCard, readCard } from '../network/card-file.ts';
 import { channelUrl, genesisFile, networkHome } from '../network/home.ts';
-import { askYesOrNo } from '../terminal/question.ts';
 import { type Chain, followChains, genesisOf, refusal } from './chains.ts';
 import { holdsKeyOf, isInstalledAs, newCardAdvice } from './install.ts';
 import { type Proposal, writeProposal } from './proposal-file.ts';
@@ -29,7 +28,7 @@ import {
   validApprovals,
 } from './review.ts';
 import { openSigners, type SignerFlags } from './signer.ts';
-import { listNames } from './wording.ts';
+import { askConsent, listNames } from './wording.ts';
 
 export type ApproveFlags = SignerFlags & {
   readonly anchor?: readonly string[] | undefined;
@@ -180,11 +179,8 @@ async function keepAnchors({ chains, terms }: Review): Promise<void> {
 /** Prints the lines. Throws a Failure unless the person agrees. */
 export async function confirmSigning(lines: readonly string[], name: string, isConfirmed = false) {
   console.log(lines.join('\n'));
-  if (isConfirmed) return;
-  const answer = await askYesOrNo(`Sign as ${name}?`);
-  if (answer === undefined)
-    throw new Failure('usage', 'Nothing was signed, because no answer came. Add --yes to sign.');
-  if (!answer) throw new Failure('failed', 'Nothing was signed.');
+  if (!(await askConsent(`Sign as ${name}?`, isConfirmed, 'Nothing was signed')))
+    throw new Failure('failed', 'Nothing was signed.');
 }
 
 function describeNextStep({ effects }: Review): string {

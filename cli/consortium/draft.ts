@@ -8,7 +8,7 @@ import { openAdministration, surveyNetwork } from '../channel/administration.ts'
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { confirmChain, warnUnconfirmed } from '../client/chain-survey.ts';
 import { networkUrls } from '../client/connection.ts';
-import { channelUrl } from '../network/home.ts';
+import { channelUrls } from '../network/home.ts';
 import { genesisOf, nonceFor } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';
 
@@ -45,7 +45,7 @@ async function fetchConfig(
   orderers: readonly string[],
   channel: string | undefined,
 ): Promise<VerifiedConfig> {
-  const urls = orderers.map((url) => channelUrl(url, channel));
+  const urls = channelUrls(orderers, channel);
   const { config, doubt } = await confirmChain(urls).catch(() => confirmChain(urls, surveyOptions));
   if (doubt !== undefined) warnUnconfirmed(doubt);
   return config;

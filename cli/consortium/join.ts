@@ -26,18 +26,17 @@ import { requireSameClock } from '../network/health.ts';
 import { channelUrls } from '../network/home.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { errorCode } from '../terminal/file-errors.ts';
-import { askYesOrNo } from '../terminal/question.ts';
 import { applyProposal, checkProposal } from './apply.ts';
 import { refusal } from './chains.ts';
 import {
   holdsKeyOf,
   installOrderer,
   newCardAdvice,
+  newOrdererFolder,
   nextKeyFile,
   type OwnPart,
   ownSettings,
 } from './install.ts';
-import { newOrdererFolder } from './own-card.ts';
 import {
   adoptAddresses,
   fetchOwnState,
@@ -50,6 +49,7 @@ import type { Proposal } from './proposal-file.ts';
 import { restartedConfigs } from './restart.ts';
 import { loopbackRule, requireApproved, reviewProposal, validApprovals } from './review.ts';
 import { requireServicePossible } from './service.ts';
+import { askConsent } from './wording.ts';
 
 export type JoinFlags = {
   readonly service?: boolean | undefined;
@@ -181,10 +181,14 @@ async function requireOwnConsent(
   console.error(
     'This network has an owner, and is no consortium. Anyone can make up such a network, so compare the id of the proposal with its owner.',
   );
-  const answer = isConfirmed || (await askYesOrNo("Run an orderer in this owner's network?"));
-  if (answer === undefined)
-    throw new Failure('usage', 'Nothing was installed, because no answer came. Add --yes to join.');
-  if (!answer) throw new Failure('failed', 'Nothing was installed.');
+  if (
+    !(await askConsent(
+      "Run an orderer in this owner's network?",
+      isConfirmed,
+      'Nothing was installed',
+    ))
+  )
+    throw new Failure('failed', 'Nothing was installed.');
 }
 
 /** A file that is used again must not undo what has happened since. */

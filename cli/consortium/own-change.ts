@@ -17,9 +17,8 @@ import { ordererKeyFile } from '../network/create-network.ts';
 import { requireSameClock } from '../network/health.ts';
 import { followChains } from './chains.ts';
 import { draftChange, fetchConfigs } from './draft.ts';
-import { nextKeyFile } from './install.ts';
+import { addressesAt, newOrdererFolder, nextKeyFile, provideCard } from './install.ts';
 import { explainDenial, isListedIn, type Listing } from './join.ts';
-import { addressesAt, newOrdererFolder, provideCard } from './own-card.ts';
 import { otherUrls } from './own-orderer.ts';
 import type { Proposal } from './proposal-file.ts';
 import { readTerms, reviewBeforeSigning, verifyChains } from './review.ts';
@@ -76,14 +75,22 @@ export async function proposeOwnChange(
     configs = await fetchWithPass(root, await makeCard(root), keyFile, signer);
   } else requireAllAnchors(root, anchors);
 
-  const { key } = findMember(configs[0]!, name);
+  const { key, orderer } = findMember(configs[0]!, name);
+  // After an interrupted change, a further channel may not list the orderer yet, or list it in another way.
+  const listing = configs.filter(({ consenters }) => consenters.some(({ id }) => id === orderer));
+  const differing = listing.find((config) => findMember(config, name).key !== key);
+  if (differing !== undefined)
+    throw new Failure(
+      'rejected',
+      `Nothing was changed: the channel ${differing.channel} has another key of ${name}. Finish that change first, with \`verbatim consortium propose key\`.`,
+    );
   if (signer && signer.publicKeyPem !== key)
     throw new Failure(
       'rejected',
       `Nothing was changed: the signing key ${describeKey(signer.publicKeyPem)} is not that of ${name}, which is ${describeKey(key)}. If the members have replaced it, name the new one with --key.`,
     );
   const card = await makeCard(configs[0]!);
-  const lacking = configs.filter((config) => !hasOwnPart(config, card));
+  const lacking = listing.filter((config) => !hasOwnPart(config, card));
   const parts = lacking.map((config) => ownChangeOf(config, card));
   const proposal = draftChange(configs, parts);
   if (parts.length === 0)
@@ -108,7 +115,9 @@ function findMember({ consortium, consenters, channel }: NextConfig, name: strin
   const member = consortium?.members.find((each) => each.name === name);
   const addresses = consenters.find(({ id }) => id === member?.orderer)?.addresses;
   if (member && addresses) return { ...member, addresses };
-  const why = consortium ? `no member ${JSON.stringify(name)}` : 'an owner, and no members';
+  const why = consortium
+    ? `no member ${JSON.stringify(name)}`
+    : 'an owner, who changes its orderers. If its conversion was interrupted, finish that first, with `verbatim consortium propose members`';
   throw new Failure('rejected', `Nothing was changed: the channel ${channel} has ${why}.`);
 }
 

@@ -1,13 +1,12 @@
 /** What a member signs for a restart, and when it refuses. This needs no network, and has no I/O of its own. */
 
 import { Failure } from '../../base/failure.ts';
-import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toHex } from '../../base/text.ts';
 import { configsUpTo, descendsFrom, type VerifiedConfig } from '../../client/light/configs.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { channelConfig, orderOf } from '../../ledger/config/config.ts';
 import { approvalBytes } from '../../ledger/consortium/approvals.ts';
-import { equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
 import { generalRisks } from '../../orderer/restart/operator/procedure.ts';
 import type { SignedRestart } from '../restart/signed-restart.ts';
 import { type Chain, formatTime, refusal } from './chains.ts';
@@ -163,9 +162,7 @@ function quoteLosses({ config, losses }: StatedBlock): string[] {
     const lines = text.split('\n', quoteMax.lines + 1);
     return [
       `Losses in ${config.channel}, in the words of ${nameOrderers(config, ids)}:`,
-      ...lines
-        .slice(0, quoteMax.lines)
-        .map((line) => `> ${escapeForTerminal(toUtf8(line.slice(0, quoteMax.characters)))}`),
+      ...lines.slice(0, quoteMax.lines).map((line) => `> ${line.slice(0, quoteMax.characters)}`),
       ...(lines.length > quoteMax.lines ? ['That list goes on: ask for the rest.'] : []),
     ];
   });

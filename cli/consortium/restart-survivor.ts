@@ -14,8 +14,8 @@ import type { ChannelSurvey, SignedRecord } from '../../orderer/restart/operator
 import { textOf } from '../../orderer/restart/restart-plan.ts';
 import type { Step } from '../../orderer/restart/steps.ts';
 import { genesisOf } from './chains.ts';
-import type { LossNotes } from './restart-losses.ts';
 import { isMadeFor, lostIn, nameOrderers, type StoppedChain } from './restart-terms.ts';
+import { listNames } from './wording.ts';
 
 export type Survivor = Machine & {
   /** The number of the own orderer. */
@@ -31,6 +31,16 @@ export type Survivor = Machine & {
   lossNotesOf(config: VerifiedConfig): LossNotes;
   print(text: string): void;
   confirm(): Promise<boolean>;
+};
+
+/**
+ * The losses that a survivor has accepted since the last chain restart. Once a kept block has taken the place of
+ * another, no journal reports that one. The statement comes turns later, and perhaps in another proposal.
+ */
+export type LossNotes = {
+  read(): string;
+  write(text: string): Promise<void>;
+  forget(): Promise<void>;
 };
 
 const listProblems = ({ problems }: ChannelSurvey): string =>
@@ -77,23 +87,23 @@ export function stillOrders(channel: string, { without }: Survivor): Failure {
   );
 }
 
-/** Changes nothing. `findRoot` gives the anchor of a further channel. */
+/**
+ * Changes nothing. `findRoot` gives the anchor of a further channel. After an interrupted conversion, some channels still
+ * have an owner, and are left out. If the first one is among them, it lists no others, and `joined` counts.
+ */
 export async function surveyChannels(
   survivor: Survivor,
   first: VerifiedConfig,
   findRoot: (channel: string) => VerifiedConfig,
   cards: readonly Card[],
+  joined: readonly string[] = [],
 ) {
   const stopped: ChannelSurvey[] = [];
   const survey = async (root: VerifiedConfig, known = root): Promise<VerifiedConfig> => {
     const { restart, survey: found } = await openChannel(survivor, { root, known }, cards, true);
     // A later config may have further members, or other addresses.
     if (found.config.block > known.block) return survey(root, found.config);
-    if (!found.config.consortium)
-      throw new Failure(
-        'usage',
-        `${root.channel} has an owner, who runs \`verbatim network restart\`.`,
-      );
+    if (!found.config.consortium) return found.config;
     const chain = await restart.findChain();
     if (chain === undefined) return found.config;
     if (chain.missing.length > 0)
@@ -105,8 +115,22 @@ export async function surveyChannels(
     return chain.config;
   };
   const configs = [await survey(first)];
-  for (const listed of configs[0]!.consortium?.channels ?? [])
-    configs.push(await survey(findRoot(listed.name)));
+  for (const name of configs[0]!.consortium?.channels.map(({ name }) => name) ?? joined)
+    configs.push(await survey(findRoot(name)));
+  const owned = listNames(
+    configs.flatMap(({ consortium, channel }) => (consortium ? [] : channel)),
+  );
+  if (owned) {
+    const note = `The chain restart of ${owned} is left to the owner, who runs \`verbatim network restart\`.`;
+    if (stopped.length === 0) throw new Failure('usage', note);
+    // A new orderer must be listed in all channels, and the members cannot list it in those.
+    if (cards.length > 0)
+      throw new Failure(
+        'usage',
+        `${note} Until the conversion is finished, no orderer can be replaced: restore the lost ones from backups, and name no cards.`,
+      );
+    survivor.print(note);
+  }
   if (stopped.length === 0) throw stillOrders('each channel', survivor);
   return { configs, stopped };
 }

@@ -6,10 +6,9 @@ import { prepareChannels } from '../../orderer/restart/operator/procedure.ts';
 import type { ChainEnd } from '../../orderer/restart/operator/survey-types.ts';
 import type { RestartPlan } from '../../orderer/restart/restart-plan.ts';
 import { refusal } from './chains.ts';
-import { noteLoss } from './restart-losses.ts';
 import { findSilent } from './restart-member.ts';
 import { findStatedBlocks, withStatement } from './restart-parts.ts';
-import { openChannel, type Survivor, stillOrders } from './restart-survivor.ts';
+import { type LossNotes, openChannel, type Survivor, stillOrders } from './restart-survivor.ts';
 import {
   describeTerms,
   draftBlock,
@@ -36,7 +35,9 @@ async function findStopped(
   if (!hasStated(terms, survey, survivor)) {
     if (!state.hasStopped) requireUnexpired(terms, survivor.clock());
     if (!isMadeFor(base, state))
-      throw refusal('it was made without your orderer, or before its last start. Propose it again');
+      throw refusal(
+        'it was made without your orderer, or before its last start, so your orderer can never take part in it. Tell the others that it is given up, and make a new one with `verbatim consortium propose restart`',
+      );
   }
   const chain = await restart.findChain();
   if (chain === undefined) throw stillOrders(channel, survivor);
@@ -50,7 +51,7 @@ function hasStated(terms: RestartTerms, end: ChainEnd, survivor: Survivor): bool
   if (stated === undefined || equalBytes(stated, draftBlock(terms, end)))
     return stated !== undefined;
   throw refusal(
-    `your orderer has stopped for another restart of ${end.config.channel}. Finish that one. Only if no member has signed it, remove ${record.file}`,
+    `your orderer has stopped for an earlier chain restart of ${end.config.channel}. If a member has signed its restart block, finish that one. If it was given up before anyone signed, as when an orderer started again before its turn, remove ${record.file}, and run this command again`,
   );
 }
 
@@ -138,4 +139,13 @@ async function commit(
   if (isMadeFor(base, state)) await restart.announce(chain, block);
   await survivor.recordOf(chain.config).remember(block);
   return block;
+}
+
+/** Signers are shown less than this. */
+const charactersMax = 1 << 16;
+
+async function noteLoss(notes: LossNotes, text: string): Promise<void> {
+  const earlier = notes.read();
+  if (!earlier.includes(text))
+    await notes.write([earlier, text].filter(Boolean).join('\n').slice(0, charactersMax));
 }

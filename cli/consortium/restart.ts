@@ -1,5 +1,8 @@
 /** The commands of a consortium's restart, with the files, keys and anchors of this machine. */
 
+import { existsSync, readFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { descendsFrom, type VerifiedConfig } from '../../client/light/configs.ts';
@@ -8,6 +11,7 @@ import type { Card } from '../../ledger/consortium/card.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { configsUpTo } from '../../ledger/verify/anchor.ts';
 import { findSigner, loadOrdererKeys } from '../../orderer/files/identity.ts';
 import { Contact, thisMachine } from '../../orderer/restart/operator/contact.ts';
 import {
@@ -20,18 +24,17 @@ import {
 import { writeDurably } from '../machine/durable-files.ts';
 import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import { findOwnCard } from '../network/card-file.ts';
+import { listChannels } from '../network/channels.ts';
 import { channelUrl, networkHome } from '../network/home.ts';
 import { memberLine } from '../restart/rest-line.ts';
 import { toAcceptedLosses } from '../restart/risks.ts';
 import { SignedRestart } from '../restart/signed-restart.ts';
-import { askYesOrNo } from '../terminal/question.ts';
 import { type ApproveFlags, checkOwnCards, confirmSigning } from './approve.ts';
 import { type Chain, followChains, genesisOf, refusal } from './chains.ts';
 import { formatProposal, type Proposal, writeProposal } from './proposal-file.ts';
-import { openLossNotes } from './restart-losses.ts';
 import { signRestart } from './restart-member.ts';
 import { completeBlock } from './restart-parts.ts';
-import { type Survivor, storeBlock, surveyChannels } from './restart-survivor.ts';
+import { type LossNotes, type Survivor, storeBlock, surveyChannels } from './restart-survivor.ts';
 import {
   cardsIn,
   describeTerms,
@@ -44,7 +47,7 @@ import {
 import { takeTurn } from './restart-turn.ts';
 import { requireUsableCards } from './review.ts';
 import { openSigner } from './signer.ts';
-import { listNames } from './wording.ts';
+import { askConsent, listNames } from './wording.ts';
 
 export type RestartFlags = ApproveFlags & {
   readonly without?: readonly number[] | undefined;
@@ -58,6 +61,18 @@ const nextTurn =
 /** A channel that was removed may have had the same name. */
 const recordOf = (signer: 'member' | 'orderer') => (config: VerifiedConfig) =>
   new SignedRestart(networkHome(), `${signer}.${toHex(genesisOf(config).hash).slice(0, 16)}`);
+
+function openLossNotes(home: string, config: VerifiedConfig): LossNotes {
+  const { hash } = configsUpTo(config).findLast(
+    ({ isRestart, block }) => isRestart || block === 0,
+  )!;
+  const file = join(home, `accepted-losses.${toHex(hash).slice(0, 16)}.txt`);
+  return {
+    read: () => (existsSync(file) ? readFileSync(file, 'utf8') : ''),
+    write: (text) => writeDurably(file, text),
+    forget: () => rm(file, { force: true }),
+  };
+}
 
 const noAnchor = (channel: string) =>
   new Failure(
@@ -95,11 +110,7 @@ function openSurvivor(firstChannel: string, flags: RestartFlags): Survivor {
     recordOf: recordOf('orderer'),
     lossNotesOf: (config) => openLossNotes(networkHome(), config),
     print: console.error,
-    async confirm() {
-      const answer = flags.yes || (await askYesOrNo('Go on?'));
-      if (answer !== undefined) return answer;
-      throw new Failure('usage', 'The restart has not gone on, because no answer came. Add --yes.');
-    },
+    confirm: () => askConsent('Go on?', flags.yes, 'The chain restart has not gone on'),
   };
 }
 
@@ -112,7 +123,9 @@ export async function proposeRestart(cards: readonly Card[], validMs: number, fl
   };
   const first = findRoot(undefined);
   const survivor = openSurvivor(first.channel, flags);
-  const { configs, stopped } = await surveyChannels(survivor, first, findRoot, cards);
+  const listed = await listChannels(ownApiUrl(findInstalledConfig(networkHome())!)).catch(() => []);
+  const joined = listed.map(({ name }) => name).filter((name) => name !== first.channel);
+  const { configs, stopped } = await surveyChannels(survivor, first, findRoot, cards, joined);
   const proposal = draftRestart(configs, stopped, cards, Date.now() + validMs);
   const terms = readTrusted(proposal, flags);
   for (const { config } of stopped) {
@@ -145,9 +158,11 @@ export async function runRestart(proposal: Proposal, file: string, flags: Restar
 }
 
 /** A new server installs all chains of the file on its member's word, also those that have not stopped. */
-function requireAnchorsOfMembers({ chains }: RestartTerms): void {
+function requireAnchorsOfMembers({ chains, cards }: RestartTerms): void {
   for (const { root, config } of chains) {
     if (root === undefined) throw noAnchor(config.channel);
+    // The restart leaves out a channel that still has its owner. Without cards, no server installs it either.
+    if (config.consortium === undefined && cards.length === 0) continue;
     if (root.consortium === undefined)
       throw new Failure(
         'configuration',

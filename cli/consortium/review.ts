@@ -2,8 +2,7 @@
 
 import { Failure } from '../../base/failure.ts';
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
-import type { Addresses } from '../../ledger/config/addresses.ts';
-import { hostAndPort } from '../../ledger/config/addresses.ts';
+import { type Addresses, hostAndPort } from '../../ledger/config/addresses.ts';
 import { channelConfig, type NextConfig } from '../../ledger/config/config.ts';
 import { findSummaryHazard } from '../../ledger/config/transition.ts';
 import { type Approval, type Tally, tallyApprovals } from '../../ledger/consortium/approvals.ts';
@@ -15,7 +14,7 @@ import { configAfter } from '../../ledger/consortium/next-config.ts';
 import { type ChannelTerms, parseTerms, type Terms } from '../../ledger/consortium/terms.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import type { Membership } from '../channel/rest-voters.ts';
+import type { Membership } from '../channel/quorum-check.ts';
 import { isLoopbackHost } from '../terminal/listen.ts';
 import { type Chain, expired, followChains, lapsed, nonceFor, refusal } from './chains.ts';
 import { newCardAdvice } from './install.ts';

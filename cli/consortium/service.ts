@@ -19,8 +19,8 @@ import {
 import { listeningOf, requireFitMachine } from '../machine/ports.ts';
 import { findRunningPid, stopProcess } from '../machine/processes.ts';
 import { unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
-import { toCounterEntry } from '../network/counters.ts';
 import { ordererProgram } from '../network/orderers.ts';
+import { toCounterEntry } from '../supervisor/counters.ts';
 
 type Program = 'orderer' | 'counter';
 

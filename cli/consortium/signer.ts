@@ -3,15 +3,13 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { findPublicKeyPem } from '../../base/armor.ts';
 import { Failure } from '../../base/failure.ts';
 import { fromBase64, fromHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSignature, toLowSignature } from '../../ledger/crypto/strict-ecdsa.ts';
 import { canonicalPem } from '../../ledger/public-key.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { readBoundedFile } from '../../orderer/files/stored-file.ts';
-import { decodeText } from '../../orderer/files/text-file.ts';
+import { readPublicKeyFile } from '../network/card-file.ts';
 import { keyFile, networkHome } from '../network/home.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 
@@ -61,23 +59,8 @@ function fileSigner(file: string): MemberSigner {
   };
 }
 
-const keyFileBytesMax = 64 * 1024;
-
-export function readMemberKey(file: string): string {
-  const bytes = readBoundedFile(file, keyFileBytesMax);
-  const text = findPublicKeyPem(bytes) ?? decodeText(bytes);
-  if (nodeCrypto.publicKey(text) !== undefined) return canonicalPem(text);
-  const warning = text.includes('PRIVATE KEY')
-    ? ' It has a private key, which you must not send to anyone.'
-    : '';
-  throw new Failure(
-    'configuration',
-    `${file} has no public key of Ed25519 or P-256 in PEM format, as \`verbatim keygen\` prints it.${warning}`,
-  );
-}
-
 function commandSigner(command: string, publicKeyFile: string): MemberSigner {
-  const publicKeyPem = readMemberKey(publicKeyFile);
+  const publicKeyPem = readPublicKeyFile(publicKeyFile);
   const key = nodeCrypto.publicKey(publicKeyPem)!;
   return {
     publicKeyPem,

@@ -1,4 +1,6 @@
 /** Puts the signed bytes of a proposal into words, and refuses what words would not show. */
+
+import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import { agreedPartOf } from '../../ledger/consortium/agreed-part.ts';
@@ -12,7 +14,8 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { anchorBytesMax, configsUpTo } from '../../ledger/verify/anchor.ts';
-import { describeNeeds } from '../channel/needs.ts';
+import { describeNeeds } from '../channel/consequences.ts';
+import { askYesOrNo } from '../terminal/question.ts';
 import { type Chain, formatTime, genesisOf, refusal } from './chains.ts';
 
 /** What a proposal does to one channel. `chain` and `before` are undefined if it founds the channel. */
@@ -26,6 +29,20 @@ export type Effect = {
 
 export const listNames = (names: readonly string[]): string =>
   [...new Set(names)].join(', ').replace(/, (?!.*, )/, ' and ');
+
+/** `nothing`: says what has not happened without an answer. */
+export async function askConsent(
+  question: string,
+  isConfirmed: boolean | undefined,
+  nothing: string,
+): Promise<boolean> {
+  const answer = isConfirmed || (await askYesOrNo(question));
+  if (answer !== undefined) return answer;
+  throw new Failure(
+    'usage',
+    `${nothing}, because no answer came. Add --yes to go on without the question.`,
+  );
+}
 
 const listChannels = (names: readonly string[]): string =>
   `the ${names.length === 1 ? 'channel' : 'channels'} ${listNames(names)}`;

@@ -173,9 +173,11 @@ export async function changeSwitch(
     );
     requireVersions((await Promise.all(reports)).flat(), setting);
   }
-  await inEach(await openChannels(network), ({ access }) =>
-    changeConsenters(access, (config) => switchSetting(config, setting, isOn)),
-  );
+  const channels = await openChannels(network);
+  for (const step of [checkChange, changeConsenters])
+    await inEach(channels, ({ access }) =>
+      step(access, (config) => switchSetting(config, setting, isOn)),
+    );
 }
 
 /** Other machines offer only the admin port, which does not report the fast path. */

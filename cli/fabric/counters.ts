@@ -4,11 +4,14 @@ import { existsSync, readFileSync } from 'node:fs';
 import { Failure } from '../../base/failure.ts';
 import { createCounter, hasCounter, readCounter } from '../../counter/process/folder.ts';
 import { type CounterEntry, formatCounter, parseCounter } from '../../ledger/counters.ts';
-import { hasSameKey } from '../channel/counters.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import { hasSameKey, type NamedCounters, waitForCounter } from '../channel/counters.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { provideCounter, toCounterEntry } from '../network/counters.ts';
-import { stopCounter } from '../supervisor/counters.ts';
-import { counterFolder, type FabricNetwork, ordererFolder } from './home.ts';
+import { provideCounter, toCounterEntry } from '../supervisor/counters.ts';
+import { counterFolder, type FabricNetwork, findConsenterOf, ordererFolder } from './home.ts';
+import { participationClient } from './orderers.ts';
+import { counterSourceOf } from './participation.ts';
 
 /** The file with the `<key>:<instance>` of a counter that a command created or was given. It stays here when the counter is moved. */
 const entryFile = (folder: string): string => `${folder}.entry`;
@@ -58,12 +61,9 @@ export async function prepareCounter(
 /** As `provideCounter`. `isOwn`: true if a command created it, so that no operator needs to name it. */
 export async function provideLocalCounter(network: FabricNetwork, id: number, channel: string) {
   const folder = counterFolder(network.home, id);
-  if (!hasCounter(folder)) {
-    await stopCounter(folder);
-    await prepareCounter(folder, channel, network);
-    console.error(`Created counter ${id} in ${folder}.`);
-  }
-  const counter = await provideCounter(folder, id, channel);
+  const counter = await provideCounter(folder, id, channel, () =>
+    prepareCounter(folder, channel, network),
+  );
   return { counter, isOwn: hasSameKey(counter, readEntry(folder)) };
 }
 
@@ -79,4 +79,45 @@ function readFolder(folder: string, channel?: string): CounterEntry {
 export function counterAdvice({ home, orderers }: FabricNetwork, ids = orderers): string {
   if (!ids.some((id) => hasCounter(counterFolder(home, id)))) return '';
   return '\nThe subfolder `counter` of an orderer has its trusted counter. Move it to that machine, so that no copy stays here, and start it there with `verbatim server counter run --home`, as another user (docs/fault-models.md). Never start a second copy of it.';
+}
+
+/**
+ * Creates and starts the counters that these orderers on this machine lack in a `hybrid` channel. Returns
+ * all that a command has created, because an earlier run may have ended before its restart.
+ */
+export async function provideRestartCounters(
+  network: FabricNetwork,
+  ids: readonly number[],
+  channel: string,
+): Promise<NamedCounters> {
+  const named = new Map<number, CounterEntry>();
+  const provide = async (id: number): Promise<void> => {
+    const client = participationClient(network, id);
+    const state = await client.state(channel);
+    if (state?.faultModel?.name !== 'hybrid' || state.consenter === 0) return;
+    // The operator runs this counter from another folder, for example under another user.
+    const folder = counterFolder(network.home, id);
+    if (state.counter?.isReachable && state.counter.problem === undefined && !hasCounter(folder))
+      return;
+    const { counter, isOwn } = await provideLocalCounter(network, id, channel);
+    if (isOwn) named.set(state.consenter, counter);
+    // If the counter stays out of reach, the restart reports that.
+    await waitForCounter(counterSourceOf(client, channel, state.consenter));
+  };
+  await Promise.all(ids.map(provide));
+  return named;
+}
+
+/** Records the named counters of this network's orderers, whose numbers as consenters may be others. */
+export async function recordRestartCounters(
+  network: FabricNetwork,
+  configBlock: Uint8Array,
+  named: NamedCounters = new Map(),
+): Promise<void> {
+  const config = fabricConfigOfBlock(nodeCrypto, configBlock);
+  for (const id of network.orderers) {
+    const consenter = findConsenterOf(network, id, config);
+    const counter = consenter?.counter && named.get(consenter.id);
+    if (counter) await recordCounter(network, id, counter);
+  }
 }

@@ -9,8 +9,7 @@ import { describeExpired } from '../client/status-remedies.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { fetchReadiness } from '../network/health.ts';
 import { clientsFile, tokenFile } from '../network/home.ts';
-import type { OrdererState } from '../supervisor/orderer-state.ts';
-import { type StartTask, tasksIn } from '../supervisor/start-progress.ts';
+import { type OrdererState, type StartTask, tasksIn } from '../supervisor/orderer-state.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
 import {
   adminAddress,

@@ -3,6 +3,7 @@
  * and each signs just one. So none signs before a block is chosen that all correct ones accept.
  */
 
+import { existsSync, readFileSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
@@ -10,6 +11,7 @@ import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { type CounterEntry, isSameCounter } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { encodeList, splitList } from '../../ledger/envelope.ts';
 import {
   creationTimeOf,
   isSameRestart,
@@ -24,15 +26,18 @@ import {
   withoutSignatures,
 } from '../../orderer/restart/certify-blocks.ts';
 import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
-import { refusalTimeoutMs } from '../../orderer/restart/operator/channel-restart.ts';
+import {
+  type ChannelOptions,
+  refusalTimeoutMs,
+} from '../../orderer/restart/operator/channel-restart.ts';
 import type { CommonChain } from '../../orderer/restart/operator/common-chain.ts';
 import { refusalFailure } from '../../orderer/restart/operator/losses.ts';
 import type { Member } from '../../orderer/restart/operator/survey-types.ts';
 import { dissentersMax, refusalsMax } from '../../orderer/restart/restart-plan.ts';
+import { adviseNaming, hasSameKey } from '../channel/counters.ts';
+import { writeDurably } from '../machine/durable-files.ts';
 import { repeatUntil } from '../terminal/progress.ts';
 import type { ParticipationClient } from './participation.ts';
-import { requireChosenKeys } from './restart-counters.ts';
-import { readBlockFile } from './restart-file.ts';
 
 export type SigningOptions = {
   readonly channel: string;
@@ -167,4 +172,62 @@ async function askSigners<Answer>(
   if (isEnough && !mayHaveRival && refusals.length <= refusalsMax(config, peers.length))
     return answers;
   throw refusalFailure(channel, 'signed the restart block', refusals);
+}
+
+/**
+ * Reads the file of `--block`. Where no operator reaches a quorum of the orderers, it goes from one operator to the next
+ * and collects signatures: first for the voted blocks, as a list, and then for the restart block.
+ */
+function readBlockFile(file: string | undefined) {
+  const bytes = file !== undefined && existsSync(file) ? readFileSync(file) : empty;
+  if (bytes.length > 0 && parseBlock(bytes) !== undefined)
+    return { restartBlock: bytes, voted: [] };
+  const voted = splitList(bytes);
+  if (voted?.every((block) => withoutSignatures(block) !== undefined))
+    return { restartBlock: empty, voted };
+  throw new Failure('configuration', `${file} has no blocks of a restart.`);
+}
+
+/** The chain that the first block in the file follows. The operator who wrote the file had all of it. */
+export function endInBlockFile(file: string | undefined) {
+  const { restartBlock, voted } = readBlockFile(file);
+  const header = parseBlock(voted[0] ?? restartBlock)?.header;
+  return header && { height: header.number, tip: toHex(header.previousHash) };
+}
+
+export const votedBlocksIn = (file: string): ChannelOptions['passedOn'] => ({
+  // The ledgers here have the earlier ones.
+  read: (height) =>
+    readBlockFile(file).voted.filter((block) => parseBlock(block)!.header.number >= height),
+  requireOpen(height) {
+    if (readBlockFile(file).restartBlock.length === 0) return;
+    throw new Failure(
+      'failed',
+      `The restart block in ${file} would displace block ${height}, which a journal here has. Nothing was changed. Move the file to another place, let the operators who have signed it stop and start their orderers, and begin again here.`,
+    );
+  },
+  write: (blocks) => writeDurably(file, encodeList(blocks)),
+});
+
+/** Throws a Failure if a block that another operator began has other keys than `chosen`. */
+function requireChosenKeys(block: Uint8Array, chosen: readonly CounterEntry[]): void {
+  if (chosen.length === 0) return;
+  for (const [position, { id, counter }] of readConsenters(block).entries()) {
+    if (!counter || !chosen[position] || hasSameKey(counter, chosen[position])) continue;
+    throw new Failure(
+      'failed',
+      `The restart block lists a counter with another key than expected for consenter ${id}. ${adviseNaming(counter, `--counter ${id}=`)}`,
+    );
+  }
+}
+
+function readConsenters(block: Uint8Array) {
+  try {
+    return channelConfig(nodeCrypto, block).consenters;
+  } catch (error) {
+    throw new Failure(
+      'configuration',
+      `The restart block is invalid: ${(error as Error).message}.`,
+    );
+  }
 }

@@ -22,8 +22,7 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { withPresentCounters } from '../restart/present-counters.ts';
 import { type LocalCopies, localRisksOf } from '../restart/risks.ts';
 import { waitOut } from '../terminal/progress.ts';
-import { clientOf, signBlock } from './restart-block.ts';
-import { endInBlockFile, votedBlocksIn } from './restart-file.ts';
+import { clientOf, endInBlockFile, signBlock, votedBlocksIn } from './restart-block.ts';
 import { openSurveyor } from './restart-line.ts';
 import { connectToPeers, type PeerOptions } from './restart-peers.ts';
 

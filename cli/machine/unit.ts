@@ -1,6 +1,6 @@
 /** The layout of `systemd/verbatim-orderer@.service`, and the orderers that this machine has in it. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 /** Has the folder of each orderer, and the files of the network. */
 export const unitHome = '/var/lib/verbatim';
@@ -43,6 +43,8 @@ export function listOrdererFolders(home: string): string[] {
 export function describeInstalled(home: string): string | undefined {
   const [folder] = findInstalledFolders(home);
   if (folder === undefined) return undefined;
+  if (existsSync(join(dirname(folder), 'card')))
+    return `This is the server of a member, with the orderer in ${folder}. \`verbatim consortium join\` starts it, and \`verbatim consortium stop\` stops it.`;
   const id = unitOrdererOf(folder);
   const tools =
     id === undefined

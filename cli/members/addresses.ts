@@ -13,13 +13,29 @@ import {
   prepareSettings,
   writeNetwork,
 } from '../network/orderer-settings.ts';
-import type { Addresses } from './remote-steps.ts';
 
 export function requireValidAddresses({ api, transport, fallback }: Addresses): void {
   for (const address of [api, transport, fallback]) {
     if (address !== undefined) parseAddress(address);
   }
 }
+
+/** Addresses of an orderer, as `host:port`. */
+export type Addresses = {
+  readonly api?: string | undefined;
+  /** For the other orderers. */
+  readonly transport?: string | undefined;
+  /** The same, for TCP if the RDMA device fails. */
+  readonly fallback?: string | undefined;
+};
+
+export const quoteForShell = (word: string): string =>
+  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+
+export const addressFlags = (addresses: Addresses): string =>
+  (['api', 'transport', 'fallback'] as const)
+    .flatMap((name) => (addresses[name] ? [`--${name} ${quoteForShell(addresses[name])}`] : []))
+    .join(' ');
 
 /** Changes the `orderer.json` in each of the folders. If one would be invalid, none is changed. */
 export async function setAddresses(

@@ -28,10 +28,10 @@ import {
   writeJson,
 } from '../network/orderer-settings.ts';
 import { supervise } from '../network/orderers.ts';
+import { type Addresses, addressFlags } from './addresses.ts';
 import { isListed } from './consenter-change.ts';
 import { keepOldFolder, requireRenamable } from './procedure.ts';
 import { createRemoteSettings, mostFrequent, type RemoteOptions } from './remote-settings.ts';
-import { type Addresses, addressFlags } from './remote-steps.ts';
 
 /** The content of the file `joining`. Earlier versions leave it empty. */
 type JoiningRecord = {

@@ -5,25 +5,24 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { findConsenter, type Survey } from '../channel/administration.ts';
-import { isHybrid, requireRunningCounter } from '../channel/counters.ts';
+import { counterSourceOf, isHybrid, requireRunningCounter } from '../channel/counters.ts';
 import {
   fetchConfigs,
   fetchFurtherChannels,
   readChannelFile,
 } from '../channel/network-channels.ts';
-import { counterSourceOf } from '../channel/rest-counters.ts';
 import { fetchReport, holdsKey } from '../client/installations.ts';
 import { findLedgerProcess } from '../machine/orderer-folder.ts';
 import { idsUpTo, orderersMax, requireRoom } from '../machine/orderer-ids.ts';
 import { unitName } from '../machine/unit.ts';
 import { readSeedCards } from '../network/card-file.ts';
 import { joinChannel } from '../network/channels.ts';
-import { provideCounter } from '../network/counters.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { fetchCluster, requireSameClock } from '../network/health.ts';
 import { channelUrl, counterHome, findOrdererFolders } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { knowsSetting, laterSettingsOf } from '../network/versions.ts';
+import { provideCounter } from '../supervisor/counters.ts';
 import { recordAddresses, recordMachine, recordMembers } from './addresses.ts';
 import { entryOf, fetchTip, memberChannels } from './consenter-change.ts';
 import {
@@ -41,8 +40,7 @@ import {
   keepOldFolder,
   type Place,
 } from './procedure.ts';
-import { requireInstalled } from './remote-join.ts';
-import { layoutOf, placeOf, step } from './remote-steps.ts';
+import { layoutOf, placeOf, requireInstalled, step } from './remote-steps.ts';
 
 /** Brings a new orderer to the place where it runs: on this machine, by printed steps, by ssh, or in a volume. */
 type Installer<Orderer extends NewOrderer> = Pick<

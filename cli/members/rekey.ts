@@ -3,18 +3,16 @@
  * config lists that key, so the file keeps its name until all do.
  */
 
-import { createPublicKey } from 'node:crypto';
 import { rmSync, statSync } from 'node:fs';
 import { Failure } from '../../base/failure.ts';
-import { publicKeyId } from '../../ledger/public-key.ts';
-import { readTextFile } from '../../orderer/files/text-file.ts';
 import { accessTo, findConsenter, type Survey } from '../channel/administration.ts';
 import { fetchConfig, inEach } from '../channel/config-change.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
-import { findVoters } from '../channel/rest-voters.ts';
+import { findVoters } from '../channel/quorum-check.ts';
 import { requireKeyProof } from '../client/installations.ts';
 import { findResponders } from '../client/responders.ts';
 import { provideKey, useNextKey } from '../machine/durable-files.ts';
+import { readPublicKeyFile } from '../network/card-file.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
@@ -50,7 +48,7 @@ export async function rekeyOrderer(
   const identity = local
     ? await prepareNextKey(local, keyFile, id)
     : file
-      ? readPublicKey(file)
+      ? readPublicKeyFile(file)
       : await machine?.createNextKey();
   if (!identity) throw new Failure('unfinished', stepsForKey(survey, id, keyFile));
   const member = { ...consenter, identity, counter: undefined };
@@ -107,17 +105,6 @@ function stepsForKey(survey: Survey, id: number, keyFile: string): string {
     ),
   ];
   return `The channel is not changed yet.\n${listSteps(steps, layout)}`;
-}
-
-/** In the form in which an orderer compares it with its own keys. */
-function readPublicKey(file: string): string {
-  const text = readTextFile(file);
-  const keyId = text.includes('PRIVATE KEY') ? undefined : publicKeyId(text);
-  if (keyId === undefined) {
-    throw new Failure('configuration', `${file} is not a public key in PEM format.`);
-  }
-  const key = createPublicKey({ key: Buffer.from(keyId, 'hex'), format: 'der', type: 'spki' });
-  return key.export({ format: 'pem', type: 'spki' }).toString();
 }
 
 async function waitUntilVoting(urls: readonly string[], id: number): Promise<void> {

@@ -14,8 +14,7 @@ import {
   settingsFile,
   warnOfSharedFallback,
 } from '../network/orderer-settings.ts';
-import { requireValidAddresses } from './addresses.ts';
-import type { Addresses } from './remote-steps.ts';
+import { type Addresses, requireValidAddresses } from './addresses.ts';
 
 /** The addresses are those that were typed. */
 export type RemoteOptions = Addresses & {

@@ -1,10 +1,20 @@
-/** The steps that commands print for the machines of orderers, in the form that fits their installation. */
+/** Installs by hand: finds out what a new orderer on another machine still needs, and prints those steps in the form that fits its installation. */
+import { existsSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import type { InstallationJson } from '../../api/formats/json-types.ts';
+import { Failure } from '../../base/failure.ts';
 import { findEndpoints, type Survey } from '../channel/administration.ts';
+import { describeMissingKey, fetchReport, holdsKey } from '../client/installations.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { unitFolder, unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
+import { ordererKeyFile } from '../network/create-network.ts';
+import { fetchCluster } from '../network/health.ts';
 import { findNetwork, isOwnAddress, networkHome, sharedFiles } from '../network/home.ts';
+import { watchStarts } from '../network/starting-orderers.ts';
+import { waitOut } from '../terminal/progress.ts';
+import { type Addresses, addressFlags, quoteForShell } from './addresses.ts';
+import { isListed } from './consenter-change.ts';
+import type { JoiningOrderer } from './joining-folder.ts';
 
 /** `unit`: systemd runs the orderers as `docs/operations.md` says. `unknown`: no orderer reports it. */
 export type Layout = 'unit' | 'other' | 'unknown';
@@ -34,9 +44,6 @@ export function listSteps(steps: readonly string[], layout: Layout): string {
   return [...list, ...(layout === 'unknown' ? [note] : [])].join('\n');
 }
 
-const quote = (word: string): string =>
-  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
-
 /** Brings the folder of a new orderer from this machine to its own, and starts it. `api`: its URL. */
 export function installSteps(layout: Layout, folder: string, id: number, api: string): string[] {
   const { hostname } = new URL(api);
@@ -48,7 +55,7 @@ export function installSteps(layout: Layout, folder: string, id: number, api: st
     return [
       step(
         `Pack the folder of orderer ${id}, and move ${archive} to ${host}:`,
-        `(umask 077; tar -czf ${archive} -C ${quote(dirname(folder))} ${names})`,
+        `(umask 077; tar -czf ${archive} -C ${quoteForShell(dirname(folder))} ${names})`,
       ),
       step(
         `There, as root. On a new machine, first create the user verbatim and ${unitHome}, and copy the unit and /etc/verbatim as on the others:`,
@@ -62,28 +69,14 @@ export function installSteps(layout: Layout, folder: string, id: number, api: st
   }
   const start = (home: string): string =>
     step('Start it on its machine:', `verbatim server start --home ${home}`);
-  if (isOwnAddress(host)) return [start(quote(folder))];
+  if (isOwnAddress(host)) return [start(quoteForShell(folder))];
   const copy = step(
     `Copy the folder of orderer ${id} and the files of the network to its machine. Move an earlier orderer${id} out of the way first:`,
     `ssh ${host} mkdir -p verbatim`,
-    `scp -rp ${files.map(quote).join(' ')} ${hostname}:verbatim/`,
+    `scp -rp ${files.map(quoteForShell).join(' ')} ${hostname}:verbatim/`,
   );
   return [copy, start(`verbatim/${basename(folder)}`)];
 }
-
-/** Addresses of an orderer, as `host:port`. */
-export type Addresses = {
-  readonly api?: string | undefined;
-  /** For the other orderers. */
-  readonly transport?: string | undefined;
-  /** The same, for TCP if the RDMA device fails. */
-  readonly fallback?: string | undefined;
-};
-
-export const addressFlags = (addresses: Addresses): string =>
-  (['api', 'transport', 'fallback'] as const)
-    .flatMap((name) => (addresses[name] ? [`--${name} ${quote(addresses[name])}`] : []))
-    .join(' ');
 
 /**
  * Gives other orderers the addresses of orderer `id`. `others`: the installations of those that lack
@@ -97,7 +90,7 @@ export function addressSteps(
 ): string[] {
   const command = `verbatim network address ${id} ${addressFlags(addresses)}`;
   const commands = others.map(({ folder }) =>
-    unitOrdererOf(folder) === undefined ? `${command} --home ${quote(folder)}` : command,
+    unitOrdererOf(folder) === undefined ? `${command} --home ${quoteForShell(folder)}` : command,
   );
   const ids = others.map((other) => other.id).join(', ');
   const byCommand = step(
@@ -114,6 +107,91 @@ export function addressSteps(
 /** The folder of an orderer on its machine, for a command. */
 export function folderAt(installations: readonly InstallationJson[], id: number): string {
   const reported = installations.find((found) => found.id === id)?.folder;
-  if (reported !== undefined) return quote(reported);
+  if (reported !== undefined) return quoteForShell(reported);
   return layoutOf(installations) === 'unit' ? unitFolder(id) : `<the folder of orderer ${id}>`;
+}
+
+/** Time for an orderer that was started just now to respond. */
+const startTimeoutMs = 30_000;
+
+/** Throws a Failure with the steps on other machines that the orderer needs before it can join. */
+export async function requireInstalled(
+  survey: Survey,
+  orderer: JoiningOrderer,
+  mayBeStarting: boolean,
+): Promise<void> {
+  const { id } = orderer.member;
+  if (isListed(survey.config, orderer.member)) return;
+  const isStarting = watchStarts();
+  const problem = await waitOut(
+    mayBeStarting ? startTimeoutMs : 0,
+    () => checkNewOrderer(orderer),
+    {
+      isShown: true,
+      isStarting: () => isStarting([orderer.url]),
+    },
+  );
+  if (problem === undefined && findWithoutAddress(survey, orderer).length === 0) return;
+  const steps = [
+    ...stepsForOthers(survey, orderer),
+    ...(problem === undefined ? [] : stepsToInstall(survey, orderer)),
+    'Run this command again. It adds the orderer to the channel.',
+  ];
+  const state = problem ?? `Other orderers do not know the address of orderer ${id}.`;
+  const list = listSteps(steps, layoutOf(survey.installations, id));
+  throw new Failure('unfinished', `${state} The channel is not changed yet.\n${list}`);
+}
+
+/** Undefined if the new orderer responds, and proves that it holds its key. */
+async function checkNewOrderer({ member, url }: JoiningOrderer): Promise<string | undefined> {
+  const silent = `Orderer ${member.id} does not respond at ${url} yet.`;
+  const cluster = await fetchCluster(url).catch(() => undefined);
+  if (cluster === undefined) return silent;
+  if (cluster.role !== 'following') return `Another orderer responds at ${url}. Stop it first.`;
+  const report = await fetchReport(url);
+  if (report.kind === 'silent') return silent;
+  if (report.kind === 'unsupported') {
+    // The change needs a quorum without the new orderer in any case.
+    console.error(`The key of orderer ${member.id} is not checked: ${report.why}.`);
+    return undefined;
+  }
+  if (holdsKey(report.installation, member)) return undefined;
+  return `The orderer at ${url} does not hold the new key of orderer ${member.id}: ${describeMissingKey(report.installation)}.`;
+}
+
+/** The running members that would not find the new orderer. */
+function findWithoutAddress(
+  { installations }: Survey,
+  { member: { id }, addresses, hasNewAddress }: JoiningOrderer,
+): InstallationJson[] {
+  // An unchanged address is not compared, because each orderer may use another name for the same machine.
+  const isWrong = (list: InstallationJson['addresses'], address: string | undefined): boolean =>
+    list[id] === undefined || (hasNewAddress === true && list[id] !== address);
+  return installations.filter(
+    (other) =>
+      other.id !== id &&
+      (isWrong(other.addresses, addresses.transport) ||
+        (Object.keys(other.fallback).length > 0 && isWrong(other.fallback, addresses.fallback))),
+  );
+}
+
+/** The steps that give the other members the addresses of a new orderer, if they lack them. */
+export function stepsForOthers(survey: Survey, orderer: JoiningOrderer): string[] {
+  const { id } = orderer.member;
+  const unchecked = survey.config.consenters
+    .map((member) => member.id)
+    .filter((other) => other !== id && orderer.hasNewAddress !== false)
+    .filter((other) => !survey.installations.some((found) => found.id === other));
+  return addressSteps(id, orderer.addresses, findWithoutAddress(survey, orderer), unchecked);
+}
+
+export function stepsToInstall(
+  { installations }: Survey,
+  { folder, member: { id }, url }: JoiningOrderer,
+): string[] {
+  if (existsSync(ordererKeyFile(folder)))
+    return installSteps(layoutOf(installations, id), folder, id, url);
+  return [
+    `Install and start the copy of ${folder}, whose key is no longer here. If the copy is lost, move that folder to another place, and begin again.`,
+  ];
 }

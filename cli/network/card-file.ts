@@ -1,11 +1,13 @@
-/** Reads and formats the files of cards. */
+/** Reads and formats the files in which parties exchange cards and public keys. */
 import { existsSync } from 'node:fs';
-import { armor, armoredBytesMax, unarmor } from '../../base/armor.ts';
+import { armor, armoredBytesMax, findPublicKeyPem, unarmor } from '../../base/armor.ts';
 import { Failure } from '../../base/failure.ts';
 import { type Card, cardBytesMax, parseCard } from '../../ledger/consortium/card.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { canonicalPem } from '../../ledger/public-key.ts';
 import { readBoundedFile } from '../../orderer/files/stored-file.ts';
+import { decodeText } from '../../orderer/files/text-file.ts';
 import { clientMsp, ownCardFile } from './home.ts';
 
 const label = 'CARD';
@@ -46,5 +48,21 @@ export function readSeedCards(files: readonly string[], ids: readonly number[]):
   throw new Failure(
     'usage',
     `The cards must be those of the orderers ${ids.join(', ') || 'to replace'}, and are those of ${cards.map(({ name }) => name).join(', ')}.`,
+  );
+}
+
+const keyFileBytesMax = 64 * 1024;
+
+/** In the form in which configs list it. The file may be a mail. */
+export function readPublicKeyFile(file: string): string {
+  const bytes = readBoundedFile(file, keyFileBytesMax);
+  const text = findPublicKeyPem(bytes) ?? decodeText(bytes);
+  if (nodeCrypto.publicKey(text) !== undefined) return canonicalPem(text);
+  const warning = text.includes('PRIVATE KEY')
+    ? ' It has a private key, which you must not send to anyone.'
+    : '';
+  throw new Failure(
+    'configuration',
+    `${file} has no public key of Ed25519 or P-256 in PEM format, as \`verbatim keygen\` prints it.${warning}`,
   );
 }

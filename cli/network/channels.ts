@@ -1,10 +1,8 @@
 /** Lists, joins and leaves the channels of one REST orderer. */
 
-import type { ChannelJson } from '../../api/formats/json-types.ts';
-import { channels as channelsSchema } from '../../api/formats/json-types.ts';
+import { type ChannelJson, channels as channelsSchema } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import { escapeText } from '../../base/terminal-text.ts';
 import { toHex } from '../../base/text.ts';
 import {
   defaultFetch,
@@ -70,7 +68,7 @@ async function askOrderer(id: number, url: string, init: FetchInit) {
     response.status === 403
       ? ' On several machines, copy clients.json of the network to each.'
       : '';
-  throw new Failure('rejected', `Orderer ${id}: ${escapeText(detail)}${advice}`);
+  throw new Failure('rejected', `Orderer ${id}: ${detail}${advice}`);
 }
 
 /** Throws a Failure unless a channel may have this name. */

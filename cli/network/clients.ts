@@ -1,7 +1,10 @@
 /** Creates and changes `clients.json`, and the tokens of a network's own parts. */
+
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { TLSSocket } from 'node:tls';
 import {
   type ClientEntries,
   type ClientEntry,
@@ -11,13 +14,22 @@ import {
   parseClients,
 } from '../../api/access/client-list.ts';
 import { type Role, roles } from '../../api/access/roles.ts';
+import { keyCertificateName } from '../../api/formats/key-certificate.ts';
+import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import { identityOfToken, keyTokenPrefix } from '../../client/key-connection.ts';
+import {
+  connectByKey,
+  createRandomIdentity,
+  identityOfToken,
+  keyTokenPrefix,
+} from '../../client/key-connection.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';
 import { writeDurably, writeSecret } from '../machine/durable-files.ts';
 import { withLock } from '../machine/processes.ts';
+import { errorCode } from '../terminal/file-errors.ts';
+import { requestTimeoutMs } from './health.ts';
 import { clientsFile, orderersTokenFile, tokenFile } from './home.ts';
 
 /** The entry with which orderers read each other's chain. */
@@ -107,7 +119,55 @@ export async function createOwnClients(
 }
 
 /** The key of a token ends with that token. */
-export function withoutTokenKey(entry: Partial<ClientEntry> = {}): Partial<ClientEntry> {
+function withoutTokenKey(entry: Partial<ClientEntry> = {}): Partial<ClientEntry> {
   const { commonName, ...rest } = entry;
   return commonName?.startsWith(keyNamePrefix) ? rest : entry;
+}
+
+/**
+ * Gives the command line a new key token, because all orderers have seen the old one. It changes the entry, which the
+ * caller writes. It needs no valid token, so it can be repeated.
+ */
+export async function renewToken(
+  home: string,
+  entries: Map<string, ClientEntry>,
+  urls: readonly string[],
+): Promise<void> {
+  const [file, entry] = [tokenFile(home), entries.get(commandLineName)];
+  const hash = attempt(() => hashToken(readToken(file))) ?? '';
+  const name =
+    [...entries].find(([, { tokenSha256 }]) => tokenSha256 === hash)?.[0] ?? commandLineName;
+  if (name !== commandLineName || entry === undefined || withoutTokenKey(entry).commonName)
+    throw new Failure(
+      'configuration',
+      `Nothing was changed: the list has no client "${commandLineName}" with only the token in ${file}. \`verbatim network access clients\` creates a missing one. For another client, put the output of \`verbatim network clients add NAME --role ROLES --replace --key-token\` into that file.`,
+    );
+  const refusing = await findRefusalOfKeys(urls);
+  if (refusing !== undefined)
+    throw new Failure(
+      'failed',
+      `Nothing was changed: ${refusing} would not accept the new token from commands, because it has a version before 0.5, or is an HTTP proxy. Upgrade or stop that orderer.`,
+    );
+  const token = createToken(true);
+
+  await writeSecret(file, `${token}\n`);
+  entries.set(name, { ...entry, ...credentialsOfToken(token) });
+}
+
+/** The first of these URLs that takes no key connection. An orderer that does not answer is no obstacle. */
+export async function findRefusalOfKeys(urls: readonly string[]): Promise<string | undefined> {
+  const refusals = await Promise.all(urls.map(refusesKeys));
+  return urls[refusals.indexOf(true)];
+}
+
+async function refusesKeys(url: string): Promise<boolean> {
+  const socket = connectByKey(new URL(url), { identity: createRandomIdentity() }) as TLSSocket;
+  const isRefused = await once(socket, 'secureConnect', {
+    signal: AbortSignal.timeout(requestTimeoutMs),
+  }).then(
+    () => socket.getPeerCertificate().subject?.CN !== keyCertificateName,
+    (error) => /SSL/.test(errorCode(error) ?? ''),
+  );
+  socket.on('error', () => {}).destroy();
+  return isRefused;
 }

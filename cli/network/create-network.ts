@@ -8,13 +8,12 @@ import { diskFolder } from '../../base/io/disk.ts';
 import { version } from '../../base/version.ts';
 import { createCounter } from '../../counter/process/folder.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
-import type { Spare } from '../../ledger/config/administrators.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { type Card, consenterOf } from '../../ledger/consortium/card.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
-import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { createStore } from '../../ledger/store/disk-store.ts';
 import { formatFileName } from '../../orderer/files/stored-format.ts';
 import { createJournal } from '../../orderer/journal/disk-journal.ts';
@@ -24,8 +23,8 @@ import { withoutBrackets } from '../machine/addresses.ts';
 import { createHome } from '../machine/create-home.ts';
 import { provideKey } from '../machine/durable-files.ts';
 import { idsUpTo } from '../machine/orderer-ids.ts';
+import { toCounterEntry } from '../supervisor/counters.ts';
 import { createOwnClients } from './clients.ts';
-import { toCounterEntry } from './counters.ts';
 import { isFastPathDefault } from './fast-path.ts';
 import {
   apiHost,
@@ -139,7 +138,7 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
     consenters,
     administrators,
     clientKey: client,
-    writerKeys: options.writerKeys ?? [],
+    writerKeys: options.writerKeys,
     fastPath,
     faultModel,
     strictBlocks: options.strictBlocks ?? true,
@@ -166,38 +165,38 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
   await writeNetwork(folder, network);
 }
 
-export function createGenesisBlock(options: {
-  readonly channel: string;
-  readonly writers: Writers;
-  readonly consenters: readonly ConsenterEntry[];
-  readonly administrators: readonly Uint8Array[];
-  readonly spares?: readonly Spare[] | undefined;
-  readonly clientKey: string | undefined;
-  readonly writerKeys?: readonly string[];
-  readonly fastPath: boolean;
-  readonly faultModel: FaultModelName;
-  readonly strictBlocks: boolean;
-  readonly hardened: boolean;
-  readonly proofs: boolean;
-}): Uint8Array {
-  const { channel, writers, consenters, administrators, clientKey } = options;
-  const { fastPath, faultModel, strictBlocks, hardened, proofs } = options;
-  const further = (options.writerKeys ?? []).map((key) => serializedIdentity(clientMsp, key));
+type GenesisOptions = Pick<
+  ChannelSettings,
+  'writers' | 'fastPath' | 'faultModel' | 'strictBlocks' | 'hardened' | 'proofs'
+> &
+  Pick<
+    Parameters<typeof makeGenesis>[0],
+    'channel' | 'consenters' | 'administrators' | 'spares'
+  > & {
+    readonly clientKey: string | undefined;
+    readonly writerKeys?: readonly string[] | undefined;
+  };
+
+export function createGenesisBlock(options: GenesisOptions): Uint8Array {
+  const {
+    channel,
+    writers,
+    consenters,
+    administrators,
+    spares,
+    clientKey,
+    writerKeys = [],
+    ...settings
+  } = options;
+  const further = writerKeys.map((key) => serializedIdentity(clientMsp, key));
   return makeGenesis({
     channel,
     consenters,
     writers:
       writers === 'anyone' ? 'anyone' : [...listedWriters(clientKey, consenters), ...further],
     administrators,
-    spares: options.spares,
-    settings: {
-      fastPath,
-      faultModel,
-      strictBlocks,
-      hardened,
-      proofs,
-      ...(writers === 'anyone' && unverifiedSettings),
-    },
+    spares,
+    settings: { ...settings, ...(writers === 'anyone' && unverifiedSettings) },
     timestampMs: Date.now(),
     nonce: randomBytes(24),
   });

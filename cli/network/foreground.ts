@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure, throwFailures } from '../../base/failure.ts';
-import { lockedMemoryWarning } from '../machine/locked-memory.ts';
+import { machine } from '../../base/limits/machine.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { idsUpTo } from '../machine/orderer-ids.ts';
 import { requireFreePorts, restPorts } from '../machine/ports.ts';
@@ -174,4 +174,18 @@ ${otherTerminalLines(network.home)}  echo hello | verbatim submit
 ${model.f > 0 ? '  verbatim network kill 1\n' : ''}
 Ctrl-C stops the orderers. The chain is kept in ${network.home}
 `;
+}
+
+/** The keys of a connection take one page. */
+const pageKibibytes = 4;
+const reservedPages = 12;
+
+/** Orderers lock the keys of their connections into memory, so that they are not swapped to disk. Undefined if they can. */
+export function lockedMemoryWarning(
+  orderers: number,
+  bytes = machine.lockableBytes,
+): string | undefined {
+  const kibibytesMin = (orderers + reservedPages) * pageKibibytes;
+  if (bytes >= kibibytesMin << 10) return undefined;
+  return `Warning: only ${bytes} bytes of memory can be locked, so the keys of connections may be swapped to disk. Raise the limit with \`ulimit -l ${kibibytesMin}\`.`;
 }

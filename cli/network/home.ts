@@ -231,7 +231,7 @@ export function findNetwork(home: string): Network | undefined {
 }
 
 export const memberAdvice =
-  "On a member's server, `verbatim consortium join` starts the orderer, `verbatim status` shows all of them, and `verbatim consortium propose` changes the network.";
+  "On a member's server, `verbatim consortium join` starts the orderer, `verbatim consortium stop` stops it, `verbatim status` shows all of them, and `verbatim consortium propose` changes the network.";
 
 export function openNetwork(home: string): Network {
   const network = findNetwork(home);

@@ -110,8 +110,8 @@ function unreachableState(url: string, id: number, reason: string): OrdererState
     reason === 'bad port'
       ? `Orderer ${id} has port ${new URL(url).port}, to which browsers and Node.js send no HTTP requests. Stop the network, and start it with another VERBATIM_BASE_PORT.`
       : undefined;
-  // The error for a body that is not JSON quotes that body, which may contain control characters.
-  return { state: 'unreachable', why: `no response: ${reason.replace(/\p{Cc}/gu, '?')}`, deadEnd };
+
+  return { state: 'unreachable', why: `no response: ${reason}`, deadEnd };
 }
 
 /** Limits the channels whose causes one line names. */

@@ -1,7 +1,11 @@
 /** Finds out whether REST orderers are still opening their channels, and how far they have come. */
 import type { ChannelJson, HealthJson } from '../../api/formats/json-types.ts';
-import { type OrdererState, readyTimeoutMs } from '../supervisor/orderer-state.ts';
-import { StartProgress, tasksIn } from '../supervisor/start-progress.ts';
+import {
+  type OrdererState,
+  readyTimeoutMs,
+  StartProgress,
+  tasksIn,
+} from '../supervisor/orderer-state.ts';
 import { Progress } from '../terminal/progress.ts';
 import { fetchHealth } from './health.ts';
 import { channelUrl } from './home.ts';

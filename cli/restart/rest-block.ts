@@ -14,8 +14,13 @@ import type { SurveyOptions } from '../../orderer/restart/operator/survey-types.
 import { dissentersMax } from '../../orderer/restart/restart-plan.ts';
 import type { Administration } from '../channel/administration.ts';
 import { findAdministrator, loadAdministratorKeys } from '../channel/config-change.ts';
-import { isHybrid, type NamedCounters, requireRunningCounter } from '../channel/counters.ts';
-import { counterSourceOf, nameCounters } from '../channel/rest-counters.ts';
+import {
+  counterSourceOf,
+  isHybrid,
+  type NamedCounters,
+  nameCounters,
+  requireRunningCounter,
+} from '../channel/counters.ts';
 import { findRoot } from '../client/chain-survey.ts';
 import { replaceMember } from '../members/consenter-change.ts';
 import { withPresentCounters } from './present-counters.ts';

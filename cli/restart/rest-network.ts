@@ -19,10 +19,9 @@ import {
 import type { Member } from '../../orderer/restart/operator/survey-types.ts';
 import { dissentersMax, refusalsMax } from '../../orderer/restart/restart-plan.ts';
 import { type Administration, accessTo, type Survey } from '../channel/administration.ts';
-import { fetchConfig, inEach } from '../channel/config-change.ts';
-import { isHybrid, type NamedCounters } from '../channel/counters.ts';
+import { fetchConfig, inEach, requireOwner } from '../channel/config-change.ts';
+import { isHybrid, type NamedCounters, nameCounters } from '../channel/counters.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
-import { nameCounters } from '../channel/rest-counters.ts';
 import { describeMissingKey, fetchInstallations, holdsKey } from '../client/installations.ts';
 import { findResponders } from '../client/responders.ts';
 import { writeDurably } from '../machine/durable-files.ts';
@@ -38,9 +37,14 @@ import {
   type TypedOptions,
 } from '../members/joining-folder.ts';
 import { changeEntry } from '../members/procedure.ts';
-import { stepsForOthers, stepsToInstall } from '../members/remote-join.ts';
-import { layoutOf, listSteps, step } from '../members/remote-steps.ts';
-import { channelUrl, type Network, ordererHome } from '../network/home.ts';
+import {
+  layoutOf,
+  listSteps,
+  step,
+  stepsForOthers,
+  stepsToInstall,
+} from '../members/remote-steps.ts';
+import { channelUrls, type Network, ordererHome } from '../network/home.ts';
 import { readNewestConfig } from '../network/newest-config.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
@@ -117,15 +121,18 @@ async function restartChannels(
   await waitForChannels(first.survivors, further);
   const urls = [...new Set([...left.urls, ...first.sources])];
   const channels: (ChannelToRestart & Pick<StoppedChannel, 'name'>)[] = [];
+  const converted: ChannelConfig[] = [];
   let named: NamedCounters | undefined;
   // The first channel comes last, as in each change of the members.
   await inEach(
     [...further, undefined].map((name) => ({ name })),
     async ({ name }) => {
-      const access = { ...left, urls: urls.map((url) => channelUrl(url, name)) };
+      const access = { ...left, urls: channelUrls(urls, name) };
       const restart =
         name === undefined ? first.restart : await openChannelRestart(access, name, options);
       const { config, members } = await restart.surveyor.survey();
+      if (lost.length > 0) requireOwner(config);
+      if (config.consortium) return void converted.push(config);
       if (isHybrid(config)) {
         // Without its counter, an orderer cannot find out whether it has lost votes.
         named = await nameCounters(administration.local, config, counters);
@@ -140,6 +147,12 @@ async function restartChannels(
   );
   if (counters !== undefined && named === undefined && options.cards === undefined)
     throw new Failure('usage', '--counter is for the fault model hybrid, which no channel has.');
+  for (const config of converted) {
+    if (channels.length === 0 && interrupted === undefined) requireOwner(config);
+    console.error(
+      `Channel "${config.channel}" is a consortium's already. Its members run \`verbatim consortium propose restart\`.`,
+    );
+  }
   if (channels.length === 0) return finishInterrupted(earlier, further, options, interrupted);
   requireKeys(earlier, options);
   const risks = describeLostOrderers(earlier, lost, named);

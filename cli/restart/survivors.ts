@@ -70,7 +70,8 @@ export async function findSurvivors(administration: Administration, exclusions: 
       const silent = left.filter(({ id }) => !members.some((found) => found.id === id));
       // Before that, the newest config may be missing.
       if (silent.length === 0 || members.length > config.faultModel.b) {
-        findAdministrator(config, adminKey);
+        // After an interrupted conversion, a further channel may still be the owner's.
+        if (config.consortium === undefined || lost.length > 0) findAdministrator(config, adminKey);
         for (const id of lost) findConsenter(config, id);
       }
       const sources = holders.map(({ contact }) => contact.line.address);

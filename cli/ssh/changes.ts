@@ -14,7 +14,7 @@ import { isHybrid } from '../channel/counters.ts';
 import { fetchConfigs, readChannelFile } from '../channel/network-channels.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { unitName } from '../machine/unit.ts';
-import { recordMachine } from '../members/addresses.ts';
+import { addressFlags, recordMachine } from '../members/addresses.ts';
 import { memberChannels } from '../members/consenter-change.ts';
 import {
   endJoining,
@@ -26,7 +26,6 @@ import {
 import { findFreeId, joinOrderer, removeOrderer } from '../members/members.ts';
 import { keepOldFolder } from '../members/procedure.ts';
 import { rekeyOrderer } from '../members/rekey.ts';
-import { addressFlags } from '../members/remote-steps.ts';
 import { joinChannel } from '../network/channels.ts';
 import {
   apiUrl,
@@ -44,14 +43,9 @@ import { type RestartOptions, restartNetwork, withCounters } from '../restart/re
 import { findSurvivors, waitForChannels } from '../restart/survivors.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { ask, findHost, onEach } from './connection.ts';
-import { chainOf, copySharedFiles, requireMachines } from './machines.ts';
-import {
-  adviseAbout,
-  fetchCard,
-  installAt,
-  publicKeyIn,
-  requireOwnMachines,
-} from './new-orderer.ts';
+import { chainOf, copySharedFiles, requireMachines, requireOwnMachines } from './machines.ts';
+import { adviseAbout, fetchCard, installAt } from './new-orderer.ts';
+import { publicKeyIn } from './requests.ts';
 
 /** A move is a replacement on another machine, because no key leaves its machine. */
 export type Joining =

@@ -14,11 +14,12 @@ import { writeLimit } from '../channel/disk-limit.ts';
 import {
   installOrderer,
   listenAddress,
+  newOrdererFolder,
   nextKeyFile,
   ownSettings,
+  provideCard,
   tlsFiles,
 } from '../consortium/install.ts';
-import { newOrdererFolder, provideCard } from '../consortium/own-card.ts';
 import {
   findExitReason,
   isOrdererRunning,
@@ -39,19 +40,18 @@ import { asOwner, readFolderConfig } from '../machine/orderer-folder.ts';
 import { requireFitMachine } from '../machine/ports.ts';
 import { probe } from '../machine/probe.ts';
 import { listOrdererFolders, unitFolder, unitHome, unitOrdererOf } from '../machine/unit.ts';
-import { setAddresses } from '../members/addresses.ts';
+import { type Addresses, setAddresses } from '../members/addresses.ts';
 import { keepOldFolder, requireRenamable } from '../members/procedure.ts';
-import type { Addresses } from '../members/remote-steps.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { ownCardFile } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { chainOf } from './machines.ts';
-import { cardIn } from './new-orderer.ts';
 import {
   type Answer,
   type CardRequest,
+  cardIn,
   type InstallRequest,
   type Message,
   type SharedFiles,

@@ -27,14 +27,13 @@ import {
 import { fetchChannelState } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { onEach } from './connection.ts';
-import { chainOf } from './machines.ts';
+import { chainOf, requireOwnMachines } from './machines.ts';
 import {
   adviseAbout,
   createNetworkAuthority,
   fetchCard,
   installAt,
   type NewOrderer,
-  requireOwnMachines,
   tlsSettings,
 } from './new-orderer.ts';
 

@@ -1,14 +1,22 @@
 /** The machines of a network that its administrator reaches by ssh: their list in `network.json`, and the files that all share. */
+import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { Card } from '../../ledger/consortium/card.ts';
+import { publicKeyId } from '../../ledger/public-key.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
+import type { Administration } from '../channel/administration.ts';
+import { fetchConfig } from '../channel/config-change.ts';
+import { addressesAt } from '../consortium/install.ts';
 import { withLock } from '../machine/processes.ts';
+import { recordMachine } from '../members/addresses.ts';
 import { readClients } from '../network/clients.ts';
 import { clientsFile, openNetwork, readOwnChain } from '../network/home.ts';
-import { ask, onEach } from './connection.ts';
-import { type SharedFiles, sharedNames } from './requests.ts';
+import { ask, findHost, onEach } from './connection.ts';
+import { cardIn, type SharedFiles, sharedNames } from './requests.ts';
 
 /** Each request names the chain, so that a mistyped host cannot change an orderer of another network. */
 export const chainOf = (home: string): string => toHex(readOwnChain(home).genesis.hash);
@@ -48,4 +56,59 @@ export function copySharedFiles(home: string, named?: readonly string[]): Promis
       throw error;
     }
   });
+}
+
+/** Two names of one machine give the same key. */
+export function requireOwnMachines(
+  orderers: readonly { readonly destination: string; readonly card: Card }[],
+): void {
+  for (const orderer of orderers) {
+    const first = orderers.find(({ card }) => card.ordererKey === orderer.card.ordererKey)!;
+    if (first === orderer) continue;
+    throw new Failure(
+      'usage',
+      `${first.destination} and ${orderer.destination} are the same machine. Each orderer needs its own.`,
+    );
+  }
+}
+
+/** `verbatim network attach`: takes over machines whose orderers were installed by hand, or restored from a backup. */
+export async function attachMachines(
+  { home, urls }: Administration,
+  destinations: readonly string[],
+): Promise<string> {
+  const { ssh = {} } = openNetwork(home);
+  const chain = chainOf(home);
+  // Known machines need no proof, so that they can be started while no orderer runs.
+  const unknown = destinations.filter((each) => !Object.values(ssh).includes(each));
+  if (unknown.length > 0) {
+    const config = await fetchConfig(urls);
+    const found = await onEach(unknown, (each) => identify(each, chain, config));
+    requireOwnMachines(found);
+    for (const { id, destination } of found) await recordMachine(home, id, destination);
+  }
+  const files = readSharedFiles(home);
+  await onEach(destinations, (each) => ask(each, chain, { kind: 'start', files }));
+  return Object.entries(openNetwork(home).ssh ?? {})
+    .filter(([, destination]) => destinations.includes(destination))
+    .map(([id, destination]) => `Orderer ${id} runs on ${destination}.`)
+    .join('\n');
+}
+
+/** The machine proves which orderer it has, by signing a card with a name that is new. */
+async function identify(destination: string, chain: string, { consenters }: ChannelConfig) {
+  const name = `n${randomBytes(15).toString('hex')}`;
+  const addresses = addressesAt(await findHost(destination));
+  const card = cardIn(
+    await ask(destination, chain, { kind: 'identify', name, addresses }),
+    destination,
+  );
+  const id = consenters.find(
+    ({ identity }) => publicKeyId(identity) === publicKeyId(card.ordererKey),
+  )?.id;
+  if (id !== undefined && card.name === name) return { id, destination, card };
+  throw new Failure(
+    'unverified',
+    `${destination} does not hold the key of an orderer of the channel. Nothing was changed.`,
+  );
 }

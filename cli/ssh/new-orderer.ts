@@ -1,13 +1,11 @@
 /** The two steps of a new orderer on another machine: it makes its keys and shows its card, and is then installed. */
-import { createPublicKey, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { addressesError, isSamePlace } from '../../ledger/config/addresses.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import { type Card, parseCard } from '../../ledger/consortium/card.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { Card } from '../../ledger/consortium/card.ts';
 import { clockAheadMsMax } from '../../ledger/types.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { tlsFiles } from '../consortium/install.ts';
@@ -20,7 +18,7 @@ import { fetchChannelState } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { ask } from './connection.ts';
 import { chainOf, readSharedFiles } from './machines.ts';
-import type { Answer, CardRequest } from './requests.ts';
+import { type CardRequest, cardIn, publicKeyIn } from './requests.ts';
 
 export type NewOrderer = {
   readonly id: number;
@@ -29,23 +27,6 @@ export type NewOrderer = {
   /** The public key for its certificate, in PEM. */
   readonly tlsKey: string;
 };
-
-export function cardIn({ card = '' }: Answer, destination: string): Card {
-  const parsed = parseCard(nodeCrypto, Uint8Array.from(Buffer.from(card, 'base64')));
-  if (typeof parsed !== 'string') return parsed;
-  throw new Failure('unverified', `${destination} sent an invalid card: ${parsed}.`);
-}
-
-export function publicKeyIn(
-  { publicKey = '' }: Answer,
-  destination: string,
-  type: 'ec' | 'ed25519',
-): string {
-  const key = attempt(() => createPublicKey(publicKey));
-  if (key?.asymmetricKeyType === type)
-    return key.export({ format: 'pem', type: 'spki' }).toString();
-  throw new Failure('unverified', `${destination} sent an invalid public key.`);
-}
 
 /** A machine chooses only its keys. The rest of its card must be as requested. */
 export async function fetchCard(
@@ -72,18 +53,6 @@ export async function fetchCard(
       `The clock of ${destination} differs from this machine's by more than ${clockAheadMsMax / 1000} s: it shows ${new Date(timeMs).toISOString()}. Set both clocks, such as with NTP.`,
     );
   return { id, destination, card, tlsKey: publicKeyIn(answer, destination, 'ec') };
-}
-
-/** Two names of one machine give the same key. */
-export function requireOwnMachines(orderers: readonly Omit<NewOrderer, 'tlsKey'>[]): void {
-  for (const orderer of orderers) {
-    const first = orderers.find(({ card }) => card.ordererKey === orderer.card.ordererKey)!;
-    if (first === orderer) continue;
-    throw new Failure(
-      'usage',
-      `${first.destination} and ${orderer.destination} are the same machine. Each orderer needs its own.`,
-    );
-  }
 }
 
 /** Installs the orderer with the settings of its model in `home`, and waits until it responds. */

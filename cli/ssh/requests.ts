@@ -1,7 +1,12 @@
 /** What the administrator's commands ask `verbatim host` on another machine, and what it answers. No private key is in either. */
+
+import { createPublicKey } from 'node:crypto';
 import { attempt } from '../../base/attempt.ts';
+import { Failure } from '../../base/failure.ts';
 import type { Addresses } from '../../ledger/config/addresses.ts';
-import type { Addresses as TypedAddresses } from '../members/remote-steps.ts';
+import { type Card, parseCard } from '../../ledger/consortium/card.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { Addresses as TypedAddresses } from '../members/addresses.ts';
 import type { Provider } from '../network/home.ts';
 import type { OrdererSettings, PerConsenter } from '../network/orderer-settings.ts';
 
@@ -65,4 +70,21 @@ export function parseAnswer(output: string): Answer | undefined {
   const fields = answerFields.filter((name) => name in json).map((name) => [name, json[name]]);
   const isText = fields.every(([, value]) => typeof value === 'string');
   return isText ? Object.fromEntries(fields) : undefined;
+}
+
+export function cardIn({ card = '' }: Answer, destination: string): Card {
+  const parsed = parseCard(nodeCrypto, Uint8Array.from(Buffer.from(card, 'base64')));
+  if (typeof parsed !== 'string') return parsed;
+  throw new Failure('unverified', `${destination} sent an invalid card: ${parsed}.`);
+}
+
+export function publicKeyIn(
+  { publicKey = '' }: Answer,
+  destination: string,
+  type: 'ec' | 'ed25519',
+): string {
+  const key = attempt(() => createPublicKey(publicKey));
+  if (key?.asymmetricKeyType === type)
+    return key.export({ format: 'pem', type: 'spki' }).toString();
+  throw new Failure('unverified', `${destination} sent an invalid public key.`);
 }

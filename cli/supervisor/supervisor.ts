@@ -27,12 +27,13 @@ import {
 } from './counters.ts';
 import {
   describeState,
+  findLoadingTask,
   type Goal,
   type OrdererState,
   readyTimeoutMs,
+  StartProgress,
   watchState,
 } from './orderer-state.ts';
-import { findLoadingTask, StartProgress } from './start-progress.ts';
 
 /** Orderers on other machines, with `hosts`, are watched and not launched. */
 export type SupervisedNetwork = Omit<NetworkBase, 'channel'> & {

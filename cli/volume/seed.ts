@@ -4,21 +4,25 @@
  * folder of an orderer gets an empty journal. Each later one gets none, so the orderer does not vote
  * until a new epoch begins (protocol.md §9).
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { mkdir, readlink, rm, symlink } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { Failure } from '../../base/failure.ts';
 import { renameDurably, syncEntry } from '../../base/io/durable-folder.ts';
 import { toHex } from '../../base/text.ts';
+import { addressesError } from '../../ledger/config/addresses.ts';
+import { type Card, signCard } from '../../ledger/consortium/card.ts';
+import { parseCounter } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { loadIdentity } from '../../orderer/files/identity.ts';
+import { keyFilesOf, loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { readTrustedGenesis } from '../client/connection.ts';
-import { writeSecret } from '../machine/durable-files.ts';
+import { provideKey, writeSecret } from '../machine/durable-files.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import {
   createFolderOrVolume,
@@ -46,14 +50,14 @@ export type SeedOptions = {
 export type SeedResult = { readonly id: number; readonly kind: 'first' | 'again' | 'kept' };
 
 /** Has the key that `seedCard` has made, until the orderer has its folder. */
-export function newKeyFile(home: string): string {
+function newKeyFile(home: string): string {
   const beside = `${home}.key.pem`;
   return isVolumeRoot(home) && !existsSync(beside) ? join(home, newKeyName) : beside;
 }
 
 const newKeyName = '.key.pem';
 
-export const readSeedConfig = ({
+const readSeedConfig = ({
   home,
   settings,
   environment,
@@ -155,4 +159,31 @@ async function writeKeys(file: string, { current, next }: Keys): Promise<void> {
   await write(file, current);
   if (next === undefined) await rm(`${file}.next`, { force: true });
   else await write(`${file}.next`, next);
+}
+
+/** Makes the key in the volume unless it has one, and its card. `entryFile`: what `verbatim server counter seed` has written, if it exists. */
+export async function seedCard(
+  options: Pick<SeedOptions, 'home' | 'settings' | 'environment'>,
+  entryFile: string | undefined,
+): Promise<Card> {
+  const { id, home, key, api, transport } = readSeedConfig(options);
+  const addresses = {
+    api: api.endpoints[id] ?? '',
+    transport: transport.fallback[id] ?? transport.addresses[id] ?? '',
+  };
+  const error = addressesError(addresses);
+  if (error !== undefined)
+    throw new Failure(
+      'configuration',
+      `api.endpoints and transport.addresses in ${options.settings} must have orderer ${id}: ${error}.`,
+    );
+  const entry = entryFile && existsSync(entryFile) ? readTextFile(entryFile).trim() : undefined;
+  const counter = entry === undefined ? undefined : parseCounter(entry);
+  if (entry !== undefined && counter === undefined)
+    throw new Failure('configuration', `${entryFile} is not the entry of a counter.`);
+  const file = existsSync(key) ? key : newKeyFile(home);
+
+  // Kubernetes may open the files of a volume to the group of the pod, and an orderer rejects such a key.
+  for (const each of keyFilesOf(file).filter(existsSync)) chmodSync(each, 0o600);
+  return signCard({ name: `orderer${id}`, addresses, counter }, await provideKey(file));
 }

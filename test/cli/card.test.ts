@@ -3,11 +3,15 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { foundNetwork } from '../../cli/consortium/changes.ts';
-import { installOrderer, ownSettings } from '../../cli/consortium/install.ts';
-import { addressesAt, newOrdererFolder, provideCard } from '../../cli/consortium/own-card.ts';
-import { readMemberKey } from '../../cli/consortium/signer.ts';
+import {
+  addressesAt,
+  installOrderer,
+  newOrdererFolder,
+  ownSettings,
+  provideCard,
+} from '../../cli/consortium/install.ts';
 import { readFolderConfig } from '../../cli/machine/orderer-folder.ts';
-import { parseCardText } from '../../cli/network/card-file.ts';
+import { parseCardText, readPublicKeyFile } from '../../cli/network/card-file.ts';
 import { createGenesisBlock } from '../../cli/network/create-network.ts';
 import { type Card, consenterOf } from '../../ledger/consortium/card.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
@@ -58,10 +62,10 @@ t.test("card: a member's public key survives mail, and a private one is named", 
       pem.replaceAll('\n', ' '),
     ]) {
       writeFileSync(file, text);
-      t.equal(readMemberKey(file), canonicalPem(pem));
+      t.equal(readPublicKeyFile(file), canonicalPem(pem));
     }
     writeFileSync(file, privateKeyPem);
-    t.throws(() => readMemberKey(file), /has a private key/);
+    t.throws(() => readPublicKeyFile(file), /has a private key/);
   }
 });
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { lockedMemoryWarning } from '../../cli/machine/locked-memory.ts';
+import { lockedMemoryWarning } from '../../cli/network/foreground.ts';
 
 t.test('locked memory: warns only if the limit is too low', async (t) => {
   t.match(lockedMemoryWarning(4, 4096), /^Warning: only 4096 bytes/);

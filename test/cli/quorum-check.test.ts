@@ -1,8 +1,7 @@
 /** The check before a change of the channel, with the reports of orderers as its input. */
 import t from 'tap';
 import type { ClusterJson, MemberJson } from '../../api/formats/json-types.ts';
-import { requireQuorum } from '../../cli/channel/quorum-check.ts';
-import { findVoters as findVotersIn } from '../../cli/channel/rest-voters.ts';
+import { findVoters as findVotersIn, requireQuorum } from '../../cli/channel/quorum-check.ts';
 import type { Responder } from '../../cli/client/responders.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import t from 'tap';
-import { describeFinalChanges } from '../../cli/channel/final-changes.ts';
+import { describeFinalChanges } from '../../cli/channel/consequences.ts';
 import { parseSettings, withFittingBatches } from '../../cli/commands/settings.ts';
 import { defaultSettings } from '../../ledger/config/settings.ts';
 

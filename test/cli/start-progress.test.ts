@@ -8,8 +8,13 @@ import { adviseWithout } from '../../cli/fabric/orderers.ts';
 import { fetchChannelState } from '../../cli/network/orderers.ts';
 import { watchStarts } from '../../cli/network/starting-orderers.ts';
 import { waitForChannels } from '../../cli/restart/survivors.ts';
-import { readyTimeoutMs, waitForState, watchState } from '../../cli/supervisor/orderer-state.ts';
-import { findLoadingTask, StartProgress } from '../../cli/supervisor/start-progress.ts';
+import {
+  findLoadingTask,
+  readyTimeoutMs,
+  StartProgress,
+  waitForState,
+  watchState,
+} from '../../cli/supervisor/orderer-state.ts';
 import type { SupervisedNetwork } from '../../cli/supervisor/supervisor.ts';
 import { waitOut } from '../../cli/terminal/progress.ts';
 

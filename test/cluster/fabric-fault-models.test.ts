@@ -12,8 +12,7 @@ import {
   ordererFolder,
 } from '../../cli/fabric/home.ts';
 import { ordererProgram, superviseFabric } from '../../cli/fabric/orderers.ts';
-import { provideCounter } from '../../cli/network/counters.ts';
-import { stopCounter } from '../../cli/supervisor/counters.ts';
+import { provideCounter, stopCounter } from '../../cli/supervisor/counters.ts';
 import { Supervisor } from '../../cli/supervisor/supervisor.ts';
 import { createCounter } from '../../counter/process/folder.ts';
 import { formatCounter } from '../../ledger/counters.ts';

@@ -3,8 +3,7 @@ import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } f
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { initNetwork } from '../../cli/network/create-network.ts';
-import { type SeedOptions, seedOrderer } from '../../cli/volume/seed.ts';
-import { seedCard } from '../../cli/volume/seed-card.ts';
+import { type SeedOptions, seedCard, seedOrderer } from '../../cli/volume/seed.ts';
 import { seedCounter } from '../../cli/volume/seed-counter.ts';
 import { folderRecords, kubernetesRecords } from '../../cli/volume/seed-records.ts';
 import { createCounter, readCounter } from '../../counter/process/folder.ts';

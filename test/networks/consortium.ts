@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
-import { addressesAt, provideCard } from '../../cli/consortium/own-card.ts';
+import { addressesAt, provideCard } from '../../cli/consortium/install.ts';
 import { provideKey } from '../../cli/machine/durable-files.ts';
 import { pidFileIn } from '../../cli/machine/launch.ts';
 import { stopProcess } from '../../cli/machine/processes.ts';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { saveOwnAnchor } from '../../../cli/client/anchors.ts';
-import { provideCard } from '../../../cli/consortium/own-card.ts';
+import { provideCard } from '../../../cli/consortium/install.ts';
 import { approveRestart, restartedConfigs } from '../../../cli/consortium/restart.ts';
 import {
   draftRestart,
