@@ -3,7 +3,8 @@ import { existsSync } from 'node:fs';
 import type { InstallationJson } from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { SurveyOptions } from '../client/chain-survey.ts';
+import type { VerifiedConfig } from '../../ledger/verify/anchor.ts';
+import { confirmChain, type SurveyOptions } from '../client/chain-survey.ts';
 import { channelInUrls, networkUrls } from '../client/connection.ts';
 import { fetchInstallations } from '../client/installations.ts';
 import { findResponders, type Responder, urlsOf } from '../client/responders.ts';
@@ -20,9 +21,12 @@ import {
   ownCardFile,
 } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
-import { type ChannelAccess, fetchConfig } from './config-change.ts';
 
-export type Administration = ChannelAccess & {
+export type Administration = {
+  /** The base URLs of a channel at its orderers. */
+  readonly urls: readonly string[];
+  /** The file with the administrator's key. */
+  readonly adminKey: string;
   readonly home: string;
   /** Defined if the commands of this machine run the orderers. `urls` are those of the running ones. */
   readonly local: Network | undefined;
@@ -52,8 +56,7 @@ export async function openAdministration(key?: string): Promise<Administration> 
   const home = networkHome();
   const adminKey = key ?? keyFile(home, 'admin');
   const remote = await findRemoteUrls();
-  if (remote !== undefined)
-    return { urls: remote, adminKey, isRemote: true, home, local: undefined };
+  if (remote !== undefined) return { urls: remote, adminKey, home, local: undefined };
   const local = openNetwork(home);
   const urls = local.orderers.filter(supervise(local).isRunning).map((id) => apiUrl(local, id));
   return { urls, adminKey, home, local };
@@ -91,6 +94,14 @@ export function accessTo(administration: Administration, name: string | undefine
     'unreachable',
     `No orderer of the network in ${home} is running on this machine. Start them with \`verbatim network up\`. If they run on other machines, set VERBATIM_API to the URL of one of them.`,
   );
+}
+
+/** The config in force. Throws like `confirmChain`. */
+export async function fetchConfig(
+  urls: readonly string[],
+  options?: SurveyOptions,
+): Promise<VerifiedConfig> {
+  return (await confirmChain(urls, options)).config;
 }
 
 /** The config in force, and those of its members that respond. */

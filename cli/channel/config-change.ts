@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { Failure } from '../../base/failure.ts';
+import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';
 import { Client } from '../../client/client.ts';
 import { descendsFrom, type VerifiedConfig } from '../../client/light/configs.ts';
@@ -21,20 +22,17 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { checkProposedUpdate } from '../../ledger/updates/proposed-update.ts';
 import { type ConfigChange, configUpdate } from '../../ledger/updates/update.ts';
-import { configsUpTo, hasFormerKey } from '../../ledger/verify/anchor.ts';
+import { configsUpTo } from '../../ledger/verify/anchor.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { trustedBytes } from '../client/anchors.ts';
-import {
-  type ChainSurvey,
-  confirmChain,
-  type SurveyOptions,
-  surveyChain,
-} from '../client/chain-survey.ts';
+import { type ChainSurvey, confirmChain, surveyChain } from '../client/chain-survey.ts';
 import { channelOfUrl, findProblem, requestFailure } from '../client/connection.ts';
+import { writeDurably } from '../machine/durable-files.ts';
 import { fetchChain } from '../network/health.ts';
-import { recordNewestConfig } from '../network/newest-config.ts';
+import { newestConfigFile } from '../network/home.ts';
 import { fileFailure } from '../terminal/file-errors.ts';
 import { Progress, pauseAfterPoll } from '../terminal/progress.ts';
+import type { Administration } from './administration.ts';
 import {
   findQuorumProblem,
   type Membership,
@@ -55,32 +53,13 @@ const passingCodes = ['config-outdated', 'identity-conflict', 'restart-too-soon'
 /** The time for the last b orderers. They may be liars, which could report progress without end. */
 const lastOrderersMs = 5_000;
 
-/** The orderers that a change is submitted to, and the file with the administrator's key. */
-export type ChannelAccess = {
-  readonly urls: readonly string[];
-  readonly adminKey: string;
-  /** True if the orderers run on other machines, so that new ones may be unable to connect. */
-  readonly isRemote?: boolean;
-  /** The folder in which the newest config is recorded. */
-  readonly home?: string;
-};
-
 /** Returns the change of this config; undefined if the config needs none. */
 export type CreateChange = (
   config: VerifiedConfig,
 ) => ConfigChange | undefined | Promise<ConfigChange | undefined>;
 
-/** The config in force. Throws like `confirmChain`. */
-export async function fetchConfig(
-  urls: readonly string[],
-  options?: SurveyOptions,
-): Promise<VerifiedConfig> {
-  return (await confirmChain(urls, options)).config;
-}
-
 /** A change of one channel, whoever signs it. */
 export type Change = VoterRules & {
-  readonly urls: readonly string[];
   /** The trusted block 0 or anchor. Default: that of this machine. */
   readonly genesis?: Uint8Array;
   /** Signs the update that leads from this config to `next`. Undefined if the config has the change. */
@@ -115,13 +94,8 @@ export async function checkUpdate(change: Change) {
  */
 export async function orderUpdate(change: Change): Promise<VerifiedConfig> {
   let { chain, update } = await checkUpdate(change);
-  const before = chain.config;
+  const formerKeys = rulingKeys(chain.config);
 
-  const revokesKey = (before: ChannelConfig, after: ChannelConfig): boolean =>
-    hasFormerKey(before, after) ||
-    (before.consortium?.members ?? []).some(
-      ({ key }) => !after.consortium?.members.some((each) => each.key === key),
-    );
   const submitted: Uint8Array[] = [];
   const rejecting = new Set<string>();
   const progress = new Progress(changeTimeoutMs);
@@ -154,13 +128,21 @@ export async function orderUpdate(change: Change): Promise<VerifiedConfig> {
     update = isOrdered ? undefined : await signUpdate(change, chain.config);
   }
   await waitUntilActive(chain);
+  const keys = new Set(rulingKeys(chain.config));
   // The first channel comes last, so a command says this once.
-  if (channelOfUrl(change.urls[0]!) === undefined && revokesKey(before, chain.config))
+  if (channelOfUrl(change.urls[0]!) === undefined && !formerKeys.every((key) => keys.has(key)))
     console.error(
       'A key has left the config, and could still fool those that trust an earlier one. Hand out a new trust anchor of each channel (`verbatim get anchor`), and in a consortium new passes.',
     );
   return chain.config;
 }
+
+/** The keys that certify blocks, or approve configs. */
+const rulingKeys = (config: ChannelConfig): string[] => [
+  ...config.consenters.map(({ identity }) => identity),
+  ...(config.consortium?.members.map(({ key }) => key) ?? []),
+  ...administratorKeys(config).map(({ identity }) => toHex(identity)),
+];
 
 /** A member that has removed itself may read only its own orderer. A quorum has certified what that one shows. */
 async function readOn(chain: ChainSurvey): Promise<ChainSurvey> {
@@ -172,11 +154,11 @@ async function readOn(chain: ChainSurvey): Promise<ChainSurvey> {
 }
 
 const signedByAdministrator = (
-  { urls, adminKey, isRemote }: ChannelAccess,
+  { urls, adminKey, local }: Administration,
   createChange: CreateChange,
 ): Change => ({
   urls,
-  isReachable: () => !isRemote,
+  isReachable: () => local !== undefined,
   async sign(config, options) {
     requireOwner(config);
     const change = await createChange(config);
@@ -193,19 +175,22 @@ const signedByAdministrator = (
 });
 
 /** `checkUpdate` for the administrator. `stopping`: an orderer that is stopped before the change. */
-export const checkChange = (access: ChannelAccess, createChange: CreateChange, stopping?: number) =>
-  checkUpdate({ ...signedByAdministrator(access, createChange), stopping });
+export const checkChange = (
+  access: Administration,
+  createChange: CreateChange,
+  stopping?: number,
+) => checkUpdate({ ...signedByAdministrator(access, createChange), stopping });
 
 /** `orderUpdate` for the administrator. New consenters must be running. */
 export async function changeConfig(
-  access: ChannelAccess,
+  access: Administration,
   createChange: CreateChange,
 ): Promise<void> {
   const config = await orderUpdate(signedByAdministrator(access, createChange));
-  if (access.home === undefined) return;
+  if (!existsSync(access.home)) return;
   // A failure to record the config is only a warning, because the change is in force.
-  await recordNewestConfig(access.home, config).catch(({ message }: Error) =>
-    console.error(`The new config was not recorded: ${message}`),
+  await writeDurably(newestConfigFile(access.home, config.channel), config.bytes).catch(
+    ({ message }: Error) => console.error(`The new config was not recorded: ${message}`),
   );
 }
 

@@ -11,6 +11,8 @@ import { formatAddress, toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { type CounterEntry, formatCounter, parseCounter } from '../../ledger/counters.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
+import type { Member } from '../../orderer/restart/operator/survey-types.ts';
 import { fetchReport } from '../client/installations.ts';
 import type { Responder } from '../client/responders.ts';
 import { fetchCluster } from '../network/health.ts';
@@ -167,3 +169,40 @@ export const counterSourceOf = ({ id, url }: Pick<Responder, 'id' | 'url'>): Cou
     return (report.kind === 'reported' ? report.installation : await fetchCluster(url)).counter;
   },
 });
+
+/**
+ * For a restart block, gives each entry the counter that its orderer reports. If an orderer does not report
+ * the expected key, its entry stays as it is, because a liar must not stop the restart. Throws a Failure if that
+ * happens to more than `tolerated` orderers, or to one with a newly named key, which the operator may have mistyped.
+ * Orderers that `--accept-loss` names by number are exempt.
+ */
+export async function withPresentCounters<Entry extends CounterHolder>(
+  entries: readonly Entry[],
+  named: NamedCounters,
+  members: readonly Member[],
+  accepted: AcceptedLosses,
+  tolerated = 0,
+): Promise<Entry[]> {
+  const failures = new Map<number, Failure>();
+  const present = await Promise.all(
+    withNamedCounters(entries, named).map(async (entry, index) => {
+      const member = members.find(({ id }) => id === entry.id);
+      if (member === undefined) return entry;
+      const fetchCounter = async () =>
+        (await member.ask({ kind: 'state' }).catch(() => member)).state?.counter;
+      const counter = await requireRunningCounter(
+        { ...member, fetchCounter },
+        entry.counter!,
+      ).catch((error) => {
+        if (accepted !== 'all' && accepted.includes(entry.id)) return;
+        if (!hasSameKey(entry.counter, entries[index]!.counter)) throw error;
+        failures.set(entry.id, error);
+      });
+      return { ...entry, counter: counter ?? entry.counter };
+    }),
+  );
+  if (failures.size > tolerated) throwFailures([...failures.values()]);
+  for (const id of failures.keys())
+    console.error(`Orderer ${id} does not report its counter, and will not vote without it.`);
+  return present;
+}

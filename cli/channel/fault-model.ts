@@ -5,12 +5,7 @@
  */
 
 import { Failure } from '../../base/failure.ts';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
-import {
-  describeTolerance,
-  type FaultModel,
-  type FaultModelName,
-} from '../../ledger/fault-model.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { requireVersions, type VersionReport } from '../network/versions.ts';
 import {
   type CounterHolder,
@@ -66,23 +61,4 @@ export async function checkMembersInModel<Member extends CounterHolder>(
     );
   const running = await withRunningCounters(next, orderers);
   return members.map((member, index) => (isNew(index) ? running[index]! : member));
-}
-
-/** Lines about the counters that a change within `hybrid` has replaced. */
-export function describeNewCounters(before: ChannelConfig, after: ChannelConfig): string[] {
-  return after.consenters.flatMap(({ id, counter }) => {
-    const previous = before.consenters.find((member) => member.id === id)?.counter;
-    const isReplaced = previous && counter && !hasSameKey(previous, counter);
-    return isReplaced ? [`The config lists a new counter for orderer ${id}.`] : [];
-  });
-}
-
-/** What the channel tolerated before a change of its fault model, and what it tolerates after it. */
-export function describeModelChange(before: FaultModel, after: FaultModel): string {
-  const line = (label: string, model: FaultModel): string =>
-    `${label} ${model.name}. ${describeTolerance(model)}`;
-  const lines = [line('Before:', before), line('After: ', after)];
-  if (after.f === 0 && before.f > 0)
-    lines.push('With 4 orderers it would tolerate one: `verbatim network add` adds an orderer.');
-  return lines.join('\n');
 }

@@ -29,12 +29,11 @@ import {
   requireVersions,
 } from '../network/versions.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
-import { accessTo, type Survey } from './administration.ts';
+import { accessTo, fetchConfig, type Survey } from './administration.ts';
 import {
   type CreateChange,
   changeConfig,
   checkChange,
-  fetchConfig,
   inEach,
   requireOwner,
 } from './config-change.ts';

@@ -3,14 +3,13 @@ import { existsSync } from 'node:fs';
 import { Failure } from '../../base/failure.ts';
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { type Creator, describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSerializedIdentity, serializedIdentity } from '../../ledger/envelope.ts';
 import { empty, equalBytes, fromUtf8 } from '../../ledger/protobuf.ts';
 import type { ConfigChange } from '../../ledger/updates/update.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { listedWriters } from '../network/create-network.ts';
+import { identityOf, listedWriters } from '../network/create-network.ts';
 import { keyFile, networkHome } from '../network/home.ts';
 
 export type Writer = Creator & {
@@ -113,7 +112,6 @@ export function writersAfterAnyone(config: VerifiedConfig): {
   readonly writers: readonly Uint8Array[];
   readonly note: string;
 } {
-  const identityOf = ({ mspId, identity }: ConsenterEntry) => serializedIdentity(mspId, identity);
   const { consenters } = config;
   const last = configsUpTo(config).findLast(({ settings }) => settings.writers === 'listed');
   const present = consenters.map(identityOf);

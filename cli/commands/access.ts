@@ -89,7 +89,7 @@ export const tlsCommand = new Command('tls')
     const next =
       network.hosts === undefined
         ? 'Start the network with `verbatim network up`.'
-        : `Orderers on other machines are not changed: each needs the new tls and api.endpoints in its orderer.json${flags.ca === undefined ? '' : ', ca.pem beside genesis.block'}, and a restart. The commands of this machine reach only orderers with that setting.`;
+        : `Orderers on other machines are not changed: each needs the new tls and api.endpoints in its orderer.json${flags.ca === undefined ? '' : ', ca.pem beside genesis.block'}, and must then be started again. The commands of this machine reach only orderers with that setting.`;
     console.log(
       `TLS is ${off ? 'off' : 'on'}, such as at ${apiUrl(network, network.orderers[0]!)}. ${next}`,
     );

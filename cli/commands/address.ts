@@ -15,15 +15,15 @@ import { mostFrequent } from '../members/remote-settings.ts';
 import { findNetwork, networkHome, openNetwork } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
 import { restRemedy } from '../network/recommended-settings.ts';
-import { exampleHelp, parseOrdererId } from '../terminal/output.ts';
-import { changeCommand } from './change-command.ts';
+import { exampleHelp } from '../terminal/output.ts';
+import { changeCommand, ordererArgument } from './change-command.ts';
 
 export const addressCommand = new Command('address')
   .description('set the addresses of a new or moved orderer in the settings on this machine')
-  .argument('<orderer>', 'number of the orderer', parseOrdererId)
+  .argument(...ordererArgument)
   .option('--api <host:port>', 'address of its API')
   .option('--transport <host:port>', 'its address for the other orderers')
-  .option('--fallback <host:port>', 'the same for TCP, if transport.fallback is used')
+  .option('--fallback <host:port>', 'its address for the fallback to TCP, with verbs')
   .option('--home <folder>', 'folder of the orderer to change (default: all on this machine)')
   .addHelpText(
     'after',

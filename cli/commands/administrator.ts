@@ -23,9 +23,6 @@ import { exampleHelp, printJson, printTable } from '../terminal/output.ts';
 import { changeCommand } from './change-command.ts';
 import { readPublicKey } from './writers.ts';
 
-const anchorAdvice =
-  'Give clients a new anchor (`verbatim get anchor`): a former key can fool those that trust an earlier config.';
-
 /** Fabric's channels and those of a consortium have no such keys. */
 function requireAdministrator(survey: Survey): Survey {
   requireOwnRules(survey.config);
@@ -68,8 +65,9 @@ const replace = changeCommand('replace')
     const { file, former } = await withSurvey(key, (each) => replaceAdministrator(each, target));
     console.log(`All channels list the administrator's key in ${file}. Back it up.`);
     if (former !== undefined)
-      console.log(`The former key is in ${former}. A restart from an earlier backup needs it.`);
-    console.log(anchorAdvice);
+      console.log(
+        `The former key is in ${former}. A chain restart from an earlier backup needs it.`,
+      );
   });
 
 const addSpare = changeCommand('add-spare')
@@ -87,7 +85,7 @@ const removeSpare = changeCommand('remove-spare')
   .addHelpText('after', exampleHelp('verbatim network administrator remove-spare'))
   .action(async ({ key }) => {
     await withSurvey(key, (survey) => setSpare(survey, undefined));
-    console.log(`No channel lists a spare key.\n${anchorAdvice}`);
+    console.log('No channel lists a spare key.');
   });
 
 export const administratorCommand = new Command('administrator')

@@ -1,18 +1,18 @@
 /** What an owner's commands that change a config share: the key, the channel, and what a member uses in their place. */
-import type { CommandUnknownOpts } from 'commander';
-import { Command } from 'commander';
+import { Command, type CommandUnknownOpts } from 'commander';
 import { attempt } from '../../base/attempt.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { accessTo, administer, openAdministration } from '../channel/administration.ts';
 import {
-  type ChannelAccess,
+  type Administration,
+  accessTo,
+  administer,
   fetchConfig,
-  requireOwner,
-  setMemberForm,
-} from '../channel/config-change.ts';
+  openAdministration,
+} from '../channel/administration.ts';
+import { requireOwner, setMemberForm } from '../channel/config-change.ts';
 import { findOwnAnchor } from '../client/anchors.ts';
 import { channelOption } from '../client/connection.ts';
-import type { FlagsOf } from '../terminal/output.ts';
+import { type FlagsOf, parseOrdererId } from '../terminal/output.ts';
 
 export type ChangeFlags = FlagsOf<typeof channelCommand>;
 
@@ -27,9 +27,11 @@ export function changeCommand(name: string) {
 /** The same, for a change of one channel. */
 export const channelCommand = (name: string) => changeCommand(name).addOption(channelOption());
 
+export const ordererArgument = ['<orderer>', 'number of the orderer', parseOrdererId] as const;
+
 export function withAccess<T>(
   { key, channel }: ChangeFlags,
-  change: (access: ChannelAccess) => Promise<T>,
+  change: (access: Administration) => Promise<T>,
 ): Promise<T> {
   return administer(key, (administration) => change(accessTo(administration, channel)));
 }

@@ -12,8 +12,13 @@ import { witnessedNumber } from '../../client/light/witnesses.ts';
 import { deletionMessage } from '../../ledger/channel-deletion.ts';
 import { votersOf } from '../../ledger/config/administrators.ts';
 import { configsUpTo } from '../../ledger/verify/anchor.ts';
-import { changeNetwork, type Survey, surveyNetwork } from '../channel/administration.ts';
-import { fetchConfig, findAdministrator, requireOwner } from '../channel/config-change.ts';
+import {
+  changeNetwork,
+  fetchConfig,
+  type Survey,
+  surveyNetwork,
+} from '../channel/administration.ts';
+import { findAdministrator, requireOwner } from '../channel/config-change.ts';
 import { describeUnfitLimit, findLimit } from '../channel/disk-limit.ts';
 import {
   addChannel,
@@ -25,8 +30,7 @@ import {
 import type { Responder } from '../client/responders.ts';
 import { fetchDeletionChallenge, leaveChannel, requireChannelName } from '../network/channels.ts';
 import { grantAdministratorRole } from '../network/clients.ts';
-import { channelFile, genesisFile } from '../network/home.ts';
-import { newestConfigFile } from '../network/newest-config.ts';
+import { channelFile, genesisFile, newestConfigFile } from '../network/home.ts';
 import { describeMissingSettings, restRemedy } from '../network/recommended-settings.ts';
 import { listInstances } from '../restart/rest-block.ts';
 import {

@@ -128,7 +128,7 @@ const addCommand = (kind: AccessKind) =>
     .argument('<name>', `its name; "${anyoneName}" stands for clients without credentials`)
     .requiredOption(
       '--role <roles>',
-      'auditor, which reads only checkpoints, tiles, configs and the policy; reader; writer, which also submits data that the orderer signs; operator, which also reads the metrics; administrator, which adds and removes channels',
+      'auditor, which reads only log checkpoints, tiles, configs and the policy; reader; writer, which also submits data that the orderer signs; operator, which also reads the metrics; administrator, which adds and removes channels',
       parseRoles,
     )
     .option(

@@ -62,7 +62,7 @@ const seed = new Command('seed')
 const probeCommand = new Command('probe')
   .description('exit with 0 if the orderer of a folder on this machine is ready')
   .addOption(homeOption())
-  .option('--live', 'if it responds, ready or not')
+  .option('--live', 'exit with 0 if it responds, even if it is not ready')
   .addHelpText('after', exampleHelp('verbatim server probe --home /var/lib/verbatim/orderer2'))
   .action(async ({ home, live = false }) => {
     const { id, api, tls } = readFolderConfig(resolve(home));

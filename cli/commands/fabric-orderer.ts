@@ -252,9 +252,9 @@ const faultModel = changeCommand('fault-model')
   )
   .addOption(countersOption())
   .option('--check <host:port...>', 'the admin ports of all consenters, which are asked first')
-  .option('--ca-file <file>', 'for these ports, as for osnadmin')
-  .option('--client-cert <file>', 'the same')
-  .option('--client-key <file>', 'the same')
+  .option('--ca-file <file>', 'the CA of these ports, as for osnadmin')
+  .option('--client-cert <file>', 'the TLS certificate of an administrator')
+  .option('--client-key <file>', 'its private key')
   .addHelpText(
     'after',
     exampleHelp(

@@ -40,13 +40,15 @@ type Access = Pick<
 };
 
 const command = new Command('restart')
-  .description('continue after the orderers were restored or moved; says first what that risks')
+  .description(
+    'make a chain restart after the orderers were restored or moved; says first what that risks',
+  )
   .option('--channel <name>', 'only this channel (default: all that stand still)')
   .option('--without <numbers...>', 'orderers of this network that cannot take part')
   .option('--orderer <host:port...>', 'for a network made by other tools: the admin ports')
-  .option('--ca-file <file>', 'for these ports, as for osnadmin')
-  .option('--client-cert <file>', 'the same')
-  .option('--client-key <file>', 'the same')
+  .option('--ca-file <file>', 'the CA of these ports, as for osnadmin')
+  .option('--client-cert <file>', 'the TLS certificate of an administrator')
+  .option('--client-key <file>', 'its private key')
   .option(
     '--peer <host:port...>',
     'peers from which later blocks are copied (default: the local peer of each organisation)',
@@ -56,7 +58,10 @@ const command = new Command('restart')
     'go on although no peer answers, or not all; blocks that only they have are lost',
   )
   .option('--reader <MSPID=FOLDER>', 'the MSP folder of a user that may read from these peers')
-  .option('--block <file>', 'collects the signatures of several operators, one after another')
+  .option(
+    '--block <file>',
+    'if no operator reaches a quorum of the orderers: the file that collects their signatures',
+  )
   .addOption(
     countersOption(
       "for hybrid: a counter with a new key, or that of another operator's orderer; once for each consenter",
@@ -110,7 +115,7 @@ async function restartChannels(
       };
       const result = await restartChannel({ ...access, ...own, ...consent });
       isNeeded ||= result !== undefined;
-      console.log(result ?? `Channel "${channel}" is ordering, and needs no restart.`);
+      console.log(result ?? `Channel "${channel}" is ordering, and needs no chain restart.`);
     } catch (error) {
       // A failure in one channel does not keep the others from being restarted.
       if (!(error instanceof Failure)) throw error;

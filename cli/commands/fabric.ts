@@ -32,7 +32,7 @@ import {
 import { failureNotes } from '../fabric/status-notes.ts';
 import { requireHosts } from '../machine/addresses.ts';
 import { faultModelIn } from '../machine/network-file.ts';
-import { idsUpTo, orderersMax, requireOrdererCount } from '../machine/orderer-ids.ts';
+import { chooseOrdererCount, idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { requireFreePorts } from '../machine/ports.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { createOwnClients, findRefusalOfKeys } from '../network/clients.ts';
@@ -61,20 +61,18 @@ function networkOptions(
   flags: FlagsOf<typeof creatingCommand>,
   existing?: FabricNetwork,
 ): NetworkOptions {
-  const { channel, org, hosts, peers, peerPort, provider, faultModel } = flags;
+  const { org, orderers, ...others } = flags;
+  const { channel, hosts, peerPort, provider } = others;
   const firstPeerPort = peerPort ?? (existing && firstPeerPortOf(existing));
   if (channel !== undefined) requireChannelName(channel);
   if (hosts !== undefined) requireHosts(hosts, provider);
-  const count = hosts?.length ?? flags.orderers;
+  const count = hosts?.length ?? orderers;
   return {
-    ...(channel !== undefined && { channel }),
+    ...others,
     ...(org && { organisations: parseOrganisations(org, firstPeerPort) }),
-    ...(peerPort && { peerPort }),
+
     ...(count !== undefined && { orderers: idsUpTo(count) }),
-    ...(hosts && { hosts }),
-    ...(peers && { peers }),
-    ...(provider && { provider }),
-    ...(faultModel && { faultModel }),
+
     ...(process.env['VERBATIM_BASE_PORT'] && { basePort: networkBasePort(0) }),
   };
 }
@@ -118,8 +116,8 @@ const init = creatingCommand('init')
       'verbatim fabric network init --hosts 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4',
     ),
   )
-  .action(async (flags) => {
-    const network = await create(fabricHome(), networkOptions(flags), flags.fastPath);
+  .action(async ({ fastPath, ...flags }) => {
+    const network = await create(fabricHome(), networkOptions(flags), fastPath);
     console.log(
       network.hosts
         ? hostsMessage(network)
@@ -183,12 +181,12 @@ async function create(
   const complete = {
     channel: 'mychannel',
     basePort: options.hosts ? 7050 : 6050,
-    orderers: idsUpTo((options.faultModel ?? 'byzantine') === 'byzantine' ? 4 : 3),
+    orderers: idsUpTo(chooseOrdererCount(options.orderers?.length, options.faultModel)),
     peers: '3',
     organisations: parseOrganisations(['Org1'], peerPort),
     ...options,
   } as const;
-  requireOrdererCount(complete.orderers.length, options.faultModel);
+
   if (!complete.hosts) await requireFreePorts({ ...complete, ports: portsOf }, complete.orderers);
   console.log(`Creating a network in ${home} …`);
   return createFabricNetwork(home, complete, fastPath);

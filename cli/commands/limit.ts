@@ -4,15 +4,14 @@ import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { configsUpTo } from '../../client/light/configs.ts';
-import { changeNetwork, type Survey } from '../channel/administration.ts';
-import { fetchConfig } from '../channel/config-change.ts';
+import { changeNetwork, fetchConfig, type Survey } from '../channel/administration.ts';
 import { confirmFinalChanges, describeFinalChanges } from '../channel/consequences.ts';
 import { type ChannelFit, fitChannel, writeLimit } from '../channel/disk-limit.ts';
 import { fetchConfigs, prepareChange } from '../channel/network-channels.ts';
 import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
 import { findNetwork } from '../network/home.ts';
 import { ask, onEach } from '../ssh/connection.ts';
-import { chainOf } from '../ssh/machines.ts';
+import { chainOf } from '../ssh/requests.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { changeCommand } from './change-command.ts';
 
@@ -91,7 +90,7 @@ async function limitOrderers(
   await writeLimit(listOrdererFolders(home), gigabytes);
   if (network.hosts === undefined) return [];
   const destinations = ids.flatMap((id) => network.ssh?.[id] ?? []);
-  await onEach(destinations, (each) => ask(each, chainOf(home), { kind: 'limit', gigabytes }));
+  await onEach(destinations, (each) => ask(each, home, { kind: 'limit', gigabytes }));
   return ids.filter((id) => network.ssh?.[id] === undefined);
 }
 

@@ -22,7 +22,11 @@ const hostOption = [
 ] as const;
 const parsePort = integerParser(1, 65_000);
 const apiPortOption = ['--api-port <port>', 'port of the API', parsePort] as const;
-const transportPortOption = ['--transport-port <port>', 'port of the protocol', parsePort] as const;
+const transportPortOption = [
+  '--transport-port <port>',
+  'port for the other orderers',
+  parsePort,
+] as const;
 const serviceOption = [
   '--service',
   'run it under systemd, as the user verbatim (default: as a process that ends with the machine)',
@@ -77,7 +81,7 @@ const card = new Command('card')
 
 const join = new Command('join')
   .description(
-    "start this machine's orderer, or install it from a proposal, which a new member also applies",
+    "start this machine's orderer; with an approved proposal, install it first, and put the proposal in force",
   )
   .argument('[files...]', 'copies of the approved proposal (default: start the installed orderer)')
   .option(...serviceOption)

@@ -1,7 +1,12 @@
 /** `verbatim network add | remove | replace | move | rekey | restart | attach`: changes the orderers of all channels. */
 import { Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
-import { type Administration, administer, surveyNetwork } from '../channel/administration.ts';
+import {
+  type Administration,
+  administer,
+  type Survey,
+  surveyNetwork,
+} from '../channel/administration.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import { joinOrderer, removeOrderer, replaceByCard } from '../members/members.ts';
@@ -9,7 +14,7 @@ import { rekeyOrderer } from '../members/rekey.ts';
 import { readSeedCards } from '../network/card-file.ts';
 import { findNetwork, type Network, networkHome } from '../network/home.ts';
 import { restartNetwork, withCounters } from '../restart/rest-network.ts';
-import { acceptLossOption, toAcceptedLosses } from '../restart/risks.ts';
+import { acceptLossOption, collectOrderers, toAcceptedLosses } from '../restart/risks.ts';
 import { joinBySsh, rekeyBySsh, removeBySsh, restartBySsh } from '../ssh/changes.ts';
 import { attachMachines } from '../ssh/machines.ts';
 import {
@@ -17,9 +22,8 @@ import {
   exampleHelp,
   type FlagsOf,
   parseCounterOption,
-  parseOrdererId,
 } from '../terminal/output.ts';
-import { changeCommand } from './change-command.ts';
+import { changeCommand, ordererArgument } from './change-command.ts';
 
 /** Runs a change, and prints what was done. */
 async function runChange(
@@ -33,6 +37,12 @@ async function runChange(
   });
   console.log(message);
 }
+
+const runSurveyed = (
+  flags: FlagsOf<typeof changeCommand>,
+  ids: readonly number[],
+  change: (survey: Survey) => Promise<string>,
+) => runChange(flags, ids, async (orderers) => change(await surveyNetwork(orderers)));
 
 /** A local network chooses addresses and keys by itself, and would ignore these flags. */
 function requireLocalChange(network: Network, ids: readonly number[], flags: object): void {
@@ -53,11 +63,14 @@ const machineOf = ({ home }: Administration, id: number): string | undefined =>
 function joiningCommand(name: string) {
   return changeCommand(name)
     .addOption(
-      new Option('--ssh <machine>', 'install it there, such as root@h5').conflicts('counter'),
+      new Option(
+        '--ssh <machine>',
+        'install the orderer on this machine, such as root@h5',
+      ).conflicts('counter'),
     )
     .option('--api <host:port>', 'on another machine: address of its API')
     .option('--transport <host:port>', 'on another machine: its address for the other orderers')
-    .option('--fallback <host:port>', 'the same for TCP, if transport.fallback is used')
+    .option('--fallback <host:port>', 'its address for the fallback to TCP, with verbs')
     .option(
       '--counter <key:instance>',
       'on another machine, for hybrid: its counter, unless the config lists it',
@@ -73,25 +86,23 @@ const add = joiningCommand('add')
   .description('create another orderer, add it to all channels, and start it')
   .addHelpText('after', exampleHelp('verbatim network add', 'verbatim network add --ssh root@h5'))
   .action((flags) =>
-    runChange(flags, [], async (orderers) => {
-      const survey = await surveyNetwork(orderers);
-      return flags.ssh === undefined
+    runSurveyed(flags, [], (survey) =>
+      flags.ssh === undefined
         ? joinOrderer(survey, flags)
-        : joinBySsh(survey, flags.ssh, { kind: 'add' }, flags);
-    }),
+        : joinBySsh(survey, flags.ssh, { kind: 'add' }, flags),
+    ),
   );
 
 const remove = changeCommand('remove')
   .description('remove an orderer from all channels, and stop it; its folder is kept')
-  .argument('<orderer>', 'number of the orderer', parseOrdererId)
+  .argument(...ordererArgument)
   .addHelpText('after', exampleHelp('verbatim network remove 2'))
   .action((id, flags) =>
     runRepeatably(networkHome(), `network remove ${id}`, (wasInterrupted, begin) =>
       // An interrupted command may have taken the orderer out of network.json, and left it running.
-      runChange(flags, wasInterrupted ? [] : [id], async (orderers) => {
-        const survey = await surveyNetwork(orderers);
+      runSurveyed(flags, wasInterrupted ? [] : [id], async (survey) => {
         await begin(true);
-        return machineOf(orderers, id) ? removeBySsh(survey, id) : removeOrderer(survey, id);
+        return machineOf(survey, id) ? removeBySsh(survey, id) : removeOrderer(survey, id);
       }),
     ),
   );
@@ -104,7 +115,7 @@ const replace = joiningCommand('replace')
       'for a container in a new volume: the card of `verbatim server seed --card`',
     ).conflicts(['ssh', 'api', 'transport', 'fallback', 'counter', 'settings']),
   )
-  .argument('<orderer>', 'number of the orderer', parseOrdererId)
+  .argument(...ordererArgument)
   .addHelpText(
     'after',
     exampleHelp('verbatim network replace 2', 'verbatim network replace 2 --ssh root@h6'),
@@ -123,13 +134,13 @@ const replace = joiningCommand('replace')
 
 const move = joiningCommand('move')
   .description('move an orderer to another machine, where it gets a new key and copies the chain')
-  .argument('<orderer>', 'number of the orderer', parseOrdererId)
+  .argument(...ordererArgument)
   .addHelpText('after', exampleHelp('verbatim network move 2 --ssh root@h6'))
   .action((id, flags) => {
     const { ssh } = flags;
     if (ssh === undefined) throw new Failure('usage', 'Name the new machine with --ssh.');
-    return runChange(flags, [id], async (orderers) =>
-      joinBySsh(await surveyNetwork(orderers), ssh, { kind: 'move', id }, flags),
+    return runSurveyed(flags, [id], (survey) =>
+      joinBySsh(survey, ssh, { kind: 'move', id }, flags),
     );
   });
 
@@ -137,20 +148,22 @@ const attach = changeCommand('attach')
   .description(
     'run orderers that were restored or installed by hand as services, and reach them by ssh from now on',
   )
-  .requiredOption('--ssh <machines...>', 'their machines')
+  .requiredOption('--ssh <machines...>', 'the machines of these orderers')
   .addHelpText('after', exampleHelp('verbatim network attach --ssh root@h1 root@h2'))
   .action((flags) => runChange(flags, [], (orderers) => attachMachines(orderers, flags.ssh)));
 
 const rekey = changeCommand('rekey')
   .description('change the key of an orderer')
-  .argument('<orderer>', 'number of the orderer', parseOrdererId)
+  .argument(...ordererArgument)
   .option('--public-key <file>', 'for an orderer on another machine: its new public key')
-  .option('--without-proof', 'also if it does not respond, and cannot prove that it holds the key')
+  .option(
+    '--without-proof',
+    'list the key even if the orderer does not respond, and so cannot prove that it has it',
+  )
   .addHelpText('after', exampleHelp('verbatim network rekey 2'))
   .action((id, flags) =>
-    runChange(flags, [id], async (orderers) => {
-      const survey = await surveyNetwork(orderers);
-      const machine = flags.publicKey === undefined && machineOf(orderers, id);
+    runSurveyed(flags, [id], (survey) => {
+      const machine = flags.publicKey === undefined && machineOf(survey, id);
       return machine
         ? rekeyBySsh(survey, id, machine, flags.withoutProof)
         : rekeyOrderer(survey, id, flags);
@@ -159,12 +172,12 @@ const rekey = changeCommand('rekey')
 
 const restart = changeCommand('restart')
   .description(
-    'restart ordering after the newest block, when too many orderers are lost or have lost their votes',
+    'make a chain restart: continue after the newest block, when too many orderers are lost or have lost their votes',
   )
   .option(
     '--replace <orderers...>',
-    'lost orderers, to be replaced by new ones',
-    (text: string, others: readonly number[]) => [...others, parseOrdererId(text)],
+    'the orderers that are lost for good; new ones take their places',
+    collectOrderers,
     [],
   )
   .option('--ssh <machines...>', 'install the new orderers there, in the order of --replace')

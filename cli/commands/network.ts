@@ -11,7 +11,7 @@ import { describeSilent } from '../client/status-remedies.ts';
 import { faultModelNotes, statusNotes } from '../client/status-report.ts';
 import { requireHosts, withoutBrackets } from '../machine/addresses.ts';
 import { faultModelIn } from '../machine/network-file.ts';
-import { idsUpTo, orderersMax, requireOrdererCount } from '../machine/orderer-ids.ts';
+import { chooseOrdererCount, idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { requireFreePorts } from '../machine/ports.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
 import { readAccess, setAccess } from '../network/access-and-tls.ts';
@@ -61,9 +61,9 @@ const defaults = { channel: 'main', writers: 'listed', durability: 'sync' } as c
 
 /** Throws a Failure if the flags do not fit the network that exists, or make no useful new one. */
 function networkOptions(flags: Partial<NetworkOptions>, existing?: Network): NetworkOptions {
-  const { faultModel, orderers = (faultModel ?? 'byzantine') === 'byzantine' ? 4 : 3 } = flags;
-  if (existing === undefined) requireOrdererCount(orderers, faultModel);
-  else requireSameNetwork(existing, flags);
+  if (existing) requireSameNetwork(existing, flags);
+  const orderers =
+    existing?.orderers.length ?? chooseOrdererCount(flags.orderers, flags.faultModel);
   return { ...defaults, basePort: networkBasePort(8001), ...flags, orderers };
 }
 
@@ -135,27 +135,28 @@ const init = creatingCommand('init')
     ),
   )
   .action(async ({ cards, ...flags }) => {
-    if (
-      flags.fallback &&
-      (flags.provider !== 'verbs' || flags.fallback.length !== (flags.ssh ?? flags.hosts)?.length)
-    )
+    const counts = [flags.ssh, flags.hosts, flags.fallback].flatMap((list) => list?.length ?? []);
+    if (counts.some((count) => count !== (flags.orderers ?? counts[0])))
       throw new Failure(
         'usage',
-        '--fallback needs --provider verbs, and one address for each machine of --hosts or --ssh.',
+        '--orderers, --ssh, --hosts and --fallback must name the same number of machines.',
       );
+    if (flags.fallback && (flags.provider !== 'verbs' || counts.length === 1))
+      throw new Failure('usage', '--fallback is for --provider verbs with --hosts or --ssh.');
     if (cards) return initContainers(cards, flags);
     if (flags.ssh) return initMachines(flags.ssh, flags);
     const { hosts } = flags;
     if (hosts) requireValidHosts(hosts, flags);
-    if (hosts && (flags.orderers ?? hosts.length) !== hosts.length) {
-      throw new Failure('usage', `--orderers ${flags.orderers} needs as many machines in --hosts.`);
-    }
-    const count = hosts && { orderers: hosts.length };
-    const network = await initNetwork(networkHome(), networkOptions({ ...flags, ...count }));
+    const network = await initNetwork(
+      networkHome(),
+      networkOptions({ ...flags, ...(hosts && { orderers: hosts.length }) }),
+    );
     const { home } = network;
     // A warning only: the other program may be a network that is stopped before this one starts.
     if (!hosts)
-      await requireFreePorts(supervise(network).network, network.orderers).catch(printWarning);
+      await requireFreePorts(supervise(network).network, network.orderers).catch(({ message }) =>
+        console.error(message),
+      );
     console.log(
       hosts
         ? `Created a network in ${home}. ${describeInstallation(home)}\nThe API is not encrypted: to change that, run \`verbatim network tls\` first.`
@@ -168,11 +169,7 @@ async function initMachines(
   flags: Partial<NetworkOptions>,
 ): Promise<void> {
   const orderers = destinations.length;
-  if ([flags.orderers, flags.hosts?.length].some((count = orderers) => count !== orderers))
-    throw new Failure(
-      'usage',
-      `--ssh names ${orderers} machines, and --orderers or --hosts another number.`,
-    );
+
   if (orderers > orderersMax || new Set(destinations).size < orderers)
     throw new Failure('usage', `--ssh needs up to ${orderersMax} different machines.`);
   const options = networkOptions({ ...flags, orderers });
@@ -198,8 +195,6 @@ async function initContainers(files: readonly string[], flags: Partial<NetworkOp
     `Created a network in ${home}. Its orderers need genesis.block, clients.json and orderers.token.`,
   );
 }
-
-const printWarning = ({ message }: Error): void => console.error(message);
 
 function requireValidHosts(
   hosts: readonly string[],

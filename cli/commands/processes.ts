@@ -25,8 +25,8 @@ export type NetworkKind = {
 };
 
 function counterFolder({ network }: Supervisor, id: number): string {
-  const folder = network.counters?.folder(id);
-  if (folder !== undefined && existsSync(folder)) return folder;
+  const folder = network.counters.folder(id);
+  if (existsSync(folder)) return folder;
   throw new Failure(
     'failed',
     `Orderer ${id} has no counter. Only the fault model hybrid uses one.`,

@@ -17,8 +17,8 @@ import { describeApprovals, reviewBeforeSigning } from '../consortium/review.ts'
 import { signingCommand } from '../consortium/signer.ts';
 import { readCard, readPublicKeyFile } from '../network/card-file.ts';
 import { channelUrls } from '../network/home.ts';
-import { acceptLossOption } from '../restart/risks.ts';
-import { exampleHelp, integerParser, parseOrdererId } from '../terminal/output.ts';
+import { acceptLossOption, collectOrderers } from '../restart/risks.ts';
+import { exampleHelp, integerParser } from '../terminal/output.ts';
 import { parseSettings, withFittingBatches } from './settings.ts';
 import { mspOption, readFingerprint, readPublicKey } from './writers.ts';
 
@@ -97,7 +97,7 @@ const network = proposing('network', 'found a network without an owner', 'networ
   .argument('<cards...>', 'the card of each founder, at least four')
   .option('--channel <name>', 'name of the first channel', 'main')
   .action((files, flags) => {
-    const cards = files.map((file) => readCard(file));
+    const cards = files.map(readCard);
     return printProposal([], flags, () => changes.foundNetwork(flags.channel, cards));
   });
 
@@ -139,7 +139,7 @@ const key = proposingForAll('key', "replace a member's key, even a lost one", 'k
 const members = proposing('members', "turn an owner's network into a consortium", 'members *.card')
   .argument('<cards...>', 'the card of each orderer of the network')
   .action((files, flags) => {
-    const cards = files.map((file) => readCard(file));
+    const cards = files.map(readCard);
     return proposeForAll(flags, (configs) => changes.convertNetwork(configs, cards));
   });
 
@@ -151,7 +151,11 @@ const channel = proposing('channel', 'add or remove a further channel', 'channel
     return proposeForOne(flags, (first) => change(first, name));
   });
 
-const addWriter = proposingForChannel('add', 'let a key submit', 'writers add shop.pub --msp beta')
+const addWriter = proposingForChannel(
+  'add',
+  'accept transactions that are signed with a key',
+  'writers add shop.pub --msp beta',
+)
   .argument('<file>', 'its public key or certificate in PEM')
   .addOption(mspOption())
   .action((file, flags) => {
@@ -161,7 +165,11 @@ const addWriter = proposingForChannel('add', 'let a key submit', 'writers add sh
     );
   });
 
-const removeWriter = proposingForChannel('remove', 'shut a key out', 'writers remove shop.pub')
+const removeWriter = proposingForChannel(
+  'remove',
+  'reject further transactions of a key',
+  'writers remove shop.pub',
+)
   .argument('<writer>', 'file with its key or certificate, or 8 to 64 digits of its fingerprint')
   .action((name, flags) => {
     const prefix = readFingerprint(name);
@@ -198,43 +206,39 @@ for (const command of [network, add, remove, replace, key, members, channel, wri
 export const anchorOption = () =>
   new Option(
     '--anchor <file>',
-    'the anchor of the first channel, and again for further ones (default: those of this machine)',
+    'the trust anchor of the first channel, and again for further ones (default: those of this machine)',
   ).argParser((file, others: readonly string[] | undefined) => [...(others ?? []), file]);
 
 const withoutOption = () =>
   new Option(
     '--without <orderers...>',
-    'in a restart, go on without these orderers, and give up what only they have',
-  ).argParser((text, others: readonly number[] | undefined) => [
-    ...(others ?? []),
-    parseOrdererId(text),
-  ]);
+    'in a chain restart, go on without these orderers, and give up what only they have',
+  ).argParser(collectOrderers);
 
 propose.addCommand(
   proposing(
     'restart',
-    'continue after too many orderers were lost or restored',
+    'make a chain restart, after too many orderers were lost or restored',
     'restart beta.card gamma.card',
   )
     .argument('[cards...]', 'a new card of each member whose machine is lost')
     .addOption(anchorOption())
     .addOption(withoutOption())
-    .action((files, flags) =>
-      proposeRestart(
-        files.map((file) => readCard(file)),
-        flags.days * dayMs,
-        flags,
-      ),
-    ),
+    .action((files, flags) => proposeRestart(files.map(readCard), flags.days * dayMs, flags)),
 );
 
 const restart = new Command('restart')
-  .description("stop voting, and write into a restart proposal where this orderer's chain ends")
-  .argument('<files...>', 'copies of the proposal; the first one gets all statements')
+  .description(
+    "in a chain restart: stop voting, and write into the proposal where this orderer's chain ends",
+  )
+  .argument('<files...>', 'copies of the proposal; the first file gets what all of them contain')
   .addOption(anchorOption())
   .addOption(withoutOption())
   .addOption(acceptLossOption())
-  .option('--dry-run', 'only say what would be kept and lost, as far as the others have stopped')
+  .option(
+    '--dry-run',
+    'only say which blocks would be kept and lost; that is complete only when the other orderers have stopped voting',
+  )
   .option('--yes', 'go on without asking')
   .addHelpText('after', exampleHelp('verbatim consortium restart p'))
   .action((files, flags) => runRestart(readProposal(files), files[0]!, flags));

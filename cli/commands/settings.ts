@@ -4,19 +4,18 @@ import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
 import { findSummaryHazard, summarizedEnvelopesMax } from '../../ledger/config/transition.ts';
-import { faultModelNames } from '../../ledger/fault-model.ts';
+import { describeTolerance, type FaultModel, faultModelNames } from '../../ledger/fault-model.ts';
 import {
   type Administration,
   accessTo,
   administer,
+  fetchConfig,
   fetchMembers,
 } from '../channel/administration.ts';
 import {
-  type ChannelAccess,
   type CreateChange,
   changeConfig,
   checkChange,
-  fetchConfig,
   findAdministrator,
 } from '../channel/config-change.ts';
 import {
@@ -24,13 +23,14 @@ import {
   describeFinalChanges,
   describeNeeds,
 } from '../channel/consequences.ts';
-import { counterSourceOf, type NamedCounters, nameCounters } from '../channel/counters.ts';
-import { describeUnfitLimit, findLimit, fitToOwnLimit } from '../channel/disk-limit.ts';
 import {
-  checkMembersInModel,
-  describeModelChange,
-  describeNewCounters,
-} from '../channel/fault-model.ts';
+  counterSourceOf,
+  hasSameKey,
+  type NamedCounters,
+  nameCounters,
+} from '../channel/counters.ts';
+import { describeUnfitLimit, findLimit, fitToOwnLimit } from '../channel/disk-limit.ts';
+import { checkMembersInModel } from '../channel/fault-model.ts';
 import { writersAfterAnyone } from '../channel/writers.ts';
 import { findResponders } from '../client/responders.ts';
 import { recordMembers } from '../members/addresses.ts';
@@ -45,7 +45,7 @@ import {
 } from '../network/versions.ts';
 import { countersOption, exampleHelp, printTable } from '../terminal/output.ts';
 import { waitOut } from '../terminal/progress.ts';
-import { channelCommand, readConfig } from './change-command.ts';
+import { type ChangeFlags, channelCommand, readConfig } from './change-command.ts';
 import { anyoneWarning, printWriters } from './writers.ts';
 
 /** Time for connections that are being set up, such as after the previous change. */
@@ -76,28 +76,24 @@ export const settingsCommand = channelCommand('settings')
     const requested = parseSettings(assignments);
     if (flags.counter !== undefined && requested.faultModel !== 'hybrid')
       throw new Failure('usage', '--counter needs faultModel=hybrid.');
-    const change = async (administration: Administration) => {
-      const access = accessTo(administration, flags.channel);
-      const changed = await changeSettings(access, requested, flags);
-      if (requested.faultModel !== undefined) await recordMembers(administration);
-      return changed;
-    };
-    const {
-      before,
-      writersNote,
-      limitNotes = [],
-    }: Partial<Changed> = assignments.length > 0 ? await administer(flags.key, change) : {};
+    const changed =
+      assignments.length > 0
+        ? await administer(flags.key, (each) => changeSettings(each, requested, flags))
+        : undefined;
     const config = await readConfig(flags);
     printTable(Object.entries(config.settings).map(([name, value]) => ({ name, value })));
-    if (before !== undefined && before.faultModel.name !== config.faultModel.name)
-      console.log(`\n${describeModelChange(before.faultModel, config.faultModel)}`);
-    if (limitNotes.length > 0) console.log(`\n${limitNotes.join('\n')}`);
-    else if (before?.settings.pruning === 'forbidden' && requested.pruning === 'allowed')
-      console.log(`\n${limitHint}`);
-    for (const line of before ? describeNewCounters(before, config) : []) console.log(line);
+    if (changed !== undefined) {
+      const { before, limitNotes } = changed;
+      if (before.faultModel.name !== config.faultModel.name)
+        console.log(`\n${describeModelChange(before.faultModel, config.faultModel)}`);
+      if (limitNotes.length > 0) console.log(`\n${limitNotes.join('\n')}`);
+      else if (before.settings.pruning === 'forbidden' && requested.pruning === 'allowed')
+        console.log(`\n${limitHint}`);
+      for (const line of describeNewCounters(before, config)) console.log(line);
+    }
     if (config.settings.writers === 'anyone') console.log(`\n${anyoneWarning}`);
-    else if (writersNote !== undefined) {
-      console.log(`\n${writersNote}`);
+    else if (changed?.writersNote !== undefined) {
+      console.log(`\n${changed.writersNote}`);
       printWriters(config);
     }
   });
@@ -126,22 +122,20 @@ export function withFittingBatches(
   return fitting < batchEnvelopesMax ? { batchEnvelopesMax: fitting, ...requested } : requested;
 }
 
-type Changed = {
-  readonly before: ChannelConfig;
-  /** Where the writers come from, if they are listed after the change and were not before. */
-  readonly writersNote: string | undefined;
-  /** What the change means for a limit of the disk that the orderers have. */
-  readonly limitNotes: readonly string[];
-};
-
+/**
+ * Returns the config before the change, where the writers come from if they were not listed before, and what the change
+ * means for a limit of the disk.
+ */
 async function changeSettings(
-  access: Administration,
+  administration: Administration,
   requested: Partial<ChannelSettings>,
   {
+    channel,
     counter: counters,
     yes,
-  }: { readonly counter?: NamedCounters | undefined; readonly yes?: boolean },
-): Promise<Changed> {
+  }: ChangeFlags & { readonly counter?: NamedCounters | undefined; readonly yes?: true },
+) {
+  const access = accessTo(administration, channel);
   const before = await fetchConfig(access.urls);
   const previous = before.settings;
   const { faultModel = previous.faultModel } = requested;
@@ -178,6 +172,7 @@ async function changeSettings(
   if (notes.length > 0) await checkChange(access, createChange);
   await confirmFinalChanges(notes, yes);
   await changeConfig(access, createChange);
+  if (requested.faultModel !== undefined) await recordMembers(administration);
   const unfit = describeUnfitLimit(after, limit);
   return { before, writersNote, limitNotes: fit?.notes ?? (unfit ? [unfit] : []) };
 }
@@ -199,8 +194,27 @@ async function listCounters(
     : members;
 }
 
+/** Lines about the counters that a change within `hybrid` has replaced. */
+function describeNewCounters(before: ChannelConfig, after: ChannelConfig): string[] {
+  return after.consenters.flatMap(({ id, counter }) => {
+    const previous = before.consenters.find((member) => member.id === id)?.counter;
+    const isReplaced = previous && counter && !hasSameKey(previous, counter);
+    return isReplaced ? [`The config lists a new counter for orderer ${id}.`] : [];
+  });
+}
+
+/** What the channel tolerated before a change of its fault model, and what it tolerates after it. */
+function describeModelChange(before: FaultModel, after: FaultModel): string {
+  const line = (label: string, model: FaultModel): string =>
+    `${label} ${model.name}. ${describeTolerance(model)}`;
+  const lines = [line('Before:', before), line('After: ', after)];
+  if (after.f === 0 && before.f > 0)
+    lines.push('With 4 orderers it would tolerate one: `verbatim network add` adds an orderer.');
+  return lines.join('\n');
+}
+
 /** The setting cannot be undone, and orderers of version 0.1 could no longer take part. */
-async function requirePruningSupport({ urls }: ChannelAccess): Promise<void> {
+async function requirePruningSupport({ urls }: Administration): Promise<void> {
   const { responders } = await fetchMembers(urls);
   // Version 0.1 uses protocol 1, and does not report it.
   const earlier = responders.filter(
@@ -214,7 +228,7 @@ async function requirePruningSupport({ urls }: ChannelAccess): Promise<void> {
 }
 
 /** The orderer that gets the update checks this too, unless it runs an earlier version. */
-async function requireSupport({ urls }: ChannelAccess, setting: LaterSetting): Promise<void> {
+async function requireSupport({ urls }: Administration, setting: LaterSetting): Promise<void> {
   const problem = await waitOut(connectionTimeoutMs, async () => {
     const { config, responders } = await fetchMembers(urls);
     const reports = responders.map(({ cluster }) => cluster);

@@ -1,5 +1,4 @@
 /** `verbatim network writers [add | remove]` and `allow`: the keys that may submit transactions. */
-import { createPublicKey } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
@@ -8,10 +7,11 @@ import { removeUnfinished } from '../../base/io/durable-write.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
-import { parsePublicKey } from '../../ledger/public-key.ts';
+import { canonicalPem, parsePublicKey } from '../../ledger/public-key.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
-import { changeConfig, checkChange, fetchConfig } from '../channel/config-change.ts';
+import { fetchConfig } from '../channel/administration.ts';
+import { changeConfig, checkChange } from '../channel/config-change.ts';
 import {
   describeWriters,
   findFingerprint,
@@ -51,9 +51,7 @@ const isCertificate = (pem: string): boolean => pem.includes('BEGIN CERTIFICATE'
 export function readPublicKey(file: string): string {
   const text = readTextFile(file);
   if (parsePublicKey(text) !== undefined) {
-    return isCertificate(text)
-      ? text
-      : createPublicKey(text).export({ format: 'pem', type: 'spki' }).toString();
+    return isCertificate(text) ? text : canonicalPem(text);
   }
   if (text !== '' && !text.includes('PRIVATE KEY')) {
     throw new Failure(

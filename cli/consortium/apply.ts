@@ -14,10 +14,9 @@ import { networkUrls } from '../client/connection.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { channelUrls, networkHome } from '../network/home.ts';
 import { waitOut } from '../terminal/progress.ts';
-import { type Chain, followChains } from './chains.ts';
+import { type Chain, followChains, listNames } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';
 import { findConfigOf, requireApproved, requireNext, reviewOn } from './review.ts';
-import { listNames } from './wording.ts';
 
 /** Time for the orderers to open a channel that a proposal has added. */
 const openingTimeoutMs = 60_000;

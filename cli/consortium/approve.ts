@@ -16,7 +16,7 @@ import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { findOwnCard, readCard } from '../network/card-file.ts';
 import { channelUrl, genesisFile, networkHome } from '../network/home.ts';
-import { type Chain, followChains, genesisOf, refusal } from './chains.ts';
+import { type Chain, followChains, genesisOf, listNames, refusal } from './chains.ts';
 import { holdsKeyOf, isInstalledAs, newCardAdvice } from './install.ts';
 import { type Proposal, writeProposal } from './proposal-file.ts';
 import {
@@ -28,7 +28,7 @@ import {
   validApprovals,
 } from './review.ts';
 import { openSigners, type SignerFlags } from './signer.ts';
-import { askConsent, listNames } from './wording.ts';
+import { askConsent } from './wording.ts';
 
 export type ApproveFlags = SignerFlags & {
   readonly anchor?: readonly string[] | undefined;
@@ -98,7 +98,7 @@ function findOwnParties({ tallies, chains }: Review, flags: SignerFlags) {
   if (chains[0]?.root !== undefined || !own.some(({ isVoter }) => isVoter)) return own;
   throw new Failure(
     'configuration',
-    `Nothing was signed: ${networkHome()} has no anchor from which to verify the proposal. Run \`verbatim get anchor\` on your own server, and name its result with --anchor.`,
+    `Nothing was signed: ${networkHome()} has no trust anchor from which to verify the proposal. Run \`verbatim get anchor\` on your own server, and name its result with --anchor.`,
   );
 }
 
@@ -157,7 +157,7 @@ function describeTrust({ chains, terms, tallies }: Review): string[] {
     own && !hasJoined() && !equalBytes(genesisOf(own).bytes, foundingBlock(nodeCrypto, terms));
   return [
     ...(isReplaced
-      ? [`Its block 0 replaces the anchor of another network in ${networkHome()}.`]
+      ? [`Its block 0 replaces the trust anchor of another network in ${networkHome()}.`]
       : []),
     'Compare the id of the proposal with each other party first, such as by telephone.',
   ];

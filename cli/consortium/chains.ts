@@ -32,6 +32,9 @@ export const refusal = (why: string): Failure =>
 export const formatTime = (timeMs: number): string =>
   `${new Date(timeMs).toISOString().slice(0, 16).replace('T', ' at ')} UTC`;
 
+export const listNames = (names: readonly string[]): string =>
+  [...new Set(names)].join(', ').replace(/, (?!.*, )/, ' and ');
+
 /** For a proposal that was valid, and can no longer take effect. */
 export const lapsed = (why: string): Failure =>
   refusal(
@@ -61,7 +64,7 @@ export function followChains(proposal: Proposal, anchorFiles: readonly string[] 
     if (root !== undefined && root.channel !== channel)
       throw new Failure(
         'unverified',
-        `The proposal is for another chain: its first channel is ${channel}, and the anchor is of ${root.channel}. If both belong to one network, name the anchor of ${channel} with --anchor, too.`,
+        `The proposal is for another chain: its first channel is ${channel}, and the trust anchor is of ${root.channel}. If both belong to one network, name the trust anchor of ${channel} with --anchor, too.`,
       );
     const shown = followConfigs(nodeCrypto, root ?? genesis, blocks);
     if (typeof shown === 'string')

@@ -152,8 +152,6 @@ export async function installOrderer(home: string, installation: Installation): 
   return folder;
 }
 
-export const nextKeyFile = (folder: string): string => `${ordererKeyFile(folder)}.next`;
-
 export const holdsKeyOf = (folder: string, { ordererKey }: Pick<Card, 'ordererKey'>): boolean =>
   keyFilesOf(ordererKeyFile(folder)).some((file) => hasKey(file, ordererKey));
 

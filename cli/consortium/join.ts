@@ -21,7 +21,7 @@ import { listOrdererFolders } from '../machine/unit.ts';
 import { fetchTip, restChain } from '../members/consenter-change.ts';
 import { type Copying, waitForCopy } from '../members/procedure.ts';
 import { findOwnCard } from '../network/card-file.ts';
-import { ordererKeyFile } from '../network/create-network.ts';
+import { nextKeyFile, ordererKeyFile } from '../network/create-network.ts';
 import { requireSameClock } from '../network/health.ts';
 import { channelUrls } from '../network/home.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
@@ -33,7 +33,6 @@ import {
   installOrderer,
   newCardAdvice,
   newOrdererFolder,
-  nextKeyFile,
   type OwnPart,
   ownSettings,
 } from './install.ts';
@@ -177,7 +176,7 @@ async function requireOwnConsent(
   const card = findOwnCard(home);
   if (card === undefined || valid.some(({ key }) => key === card.memberKey)) return;
   if (target.consortium !== undefined)
-    throw refusal(`${card.name} has not approved it, and no anchor proves its chain`);
+    throw refusal(`${card.name} has not approved it, and no trust anchor proves its chain`);
   console.error(
     'This network has an owner, and is no consortium. Anyone can make up such a network, so compare the id of the proposal with its owner.',
   );

@@ -13,11 +13,11 @@ import { useOrdererKey } from '../client/credentials.ts';
 import { ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { findOwnCard } from '../network/card-file.ts';
-import { ordererKeyFile } from '../network/create-network.ts';
+import { nextKeyFile, ordererKeyFile } from '../network/create-network.ts';
 import { requireSameClock } from '../network/health.ts';
 import { followChains } from './chains.ts';
 import { draftChange, fetchConfigs } from './draft.ts';
-import { addressesAt, newOrdererFolder, nextKeyFile, provideCard } from './install.ts';
+import { addressesAt, newOrdererFolder, provideCard } from './install.ts';
 import { explainDenial, isListedIn, type Listing } from './join.ts';
 import { otherUrls } from './own-orderer.ts';
 import type { Proposal } from './proposal-file.ts';
@@ -158,6 +158,6 @@ function requireAllAnchors(root: NextConfig, anchors: readonly VerifiedConfig[])
   if (missing === undefined) return;
   throw new Failure(
     'usage',
-    `Without the member's key, this machine cannot read the chain. Give --anchor with a new anchor of each channel, also of ${missing}.`,
+    `Without the member's key, this machine cannot read the chain. Give --anchor with a new trust anchor of each channel, also of ${missing}.`,
   );
 }

@@ -126,7 +126,11 @@ export async function fetchOwnState(
  * certificate that names the hosts of the card and of `ownUrl`, also one that the operator has put there, unless it was
  * made while the clock was ahead.
  */
-async function provideCertificate(home: string, card: OwnPart, ownUrl: string): Promise<void> {
+export async function provideCertificate(
+  home: string,
+  card: OwnPart,
+  ownUrl: string,
+): Promise<void> {
   const needed = [apiAddressOf(card).host, withoutBrackets(new URL(ownUrl).hostname)];
   const { certificateFile, keyFile } = tlsFiles(home);
   const caKeyFile = join(dirname(keyFile), 'ca.key');

@@ -1,6 +1,7 @@
 /** What a member signs for a restart, and when it refuses. This needs no network, and has no I/O of its own. */
 
 import { Failure } from '../../base/failure.ts';
+import { escapeText } from '../../base/terminal-text.ts';
 import { toHex } from '../../base/text.ts';
 import { configsUpTo, descendsFrom, type VerifiedConfig } from '../../client/light/configs.ts';
 import { parseBlock } from '../../ledger/block.ts';
@@ -75,7 +76,7 @@ async function signBlocks(terms: RestartTerms, approver: Approver): Promise<Rest
     ...describeTerms(terms),
     ...blocks.flatMap((stated) => describeEnd(terms, stated)),
     ...generalRisks,
-    'This signature does not expire, and you can sign no other restart in its place.',
+    'This signature does not expire, and you can sign no other chain restart in its place.',
   ];
   await approver.confirm(lines, blocks[0]!.own.name);
   let signed = terms;
@@ -112,7 +113,7 @@ function chooseBlock(terms: RestartTerms, chain: Chain, without: readonly number
   if (chosen && descendsFrom(chosen.config, chain.config)) return chosen;
   if (chosen)
     throw refusal(
-      `it abandons config block ${block} of ${channel}, which your anchor has. If that is lost for good, name an earlier anchor with --anchor`,
+      `it abandons config block ${block} of ${channel}, which your trust anchor has. If that is lost for good, name an earlier trust anchor with --anchor`,
     );
   const latest = all[0] ?? { config: chain.shown, losses: new Map() };
   const silent = nameOrderers(latest.config, findSilent(terms, latest));
@@ -132,7 +133,7 @@ function requireFirstSignature({ crypto }: RestartTerms, approver: Approver, sta
     return;
   throw new Failure(
     'rejected',
-    `Nothing was signed: you have signed another restart of ${channel}, with block ${block}. Finish that one. With both, a faulty member could serve two chains. Only if the members agree to risk that, remove ${record.file}.`,
+    `Nothing was signed: you have signed another chain restart of ${channel}, with block ${block}. Finish that one. With both, a faulty member could serve two chains. Only if the members agree to risk that, remove ${record.file}.`,
   );
 }
 
@@ -162,7 +163,9 @@ function quoteLosses({ config, losses }: StatedBlock): string[] {
     const lines = text.split('\n', quoteMax.lines + 1);
     return [
       `Losses in ${config.channel}, in the words of ${nameOrderers(config, ids)}:`,
-      ...lines.slice(0, quoteMax.lines).map((line) => `> ${line.slice(0, quoteMax.characters)}`),
+      ...lines
+        .slice(0, quoteMax.lines)
+        .map((line) => `> ${escapeText(line.slice(0, quoteMax.characters))}`),
       ...(lines.length > quoteMax.lines ? ['That list goes on: ask for the rest.'] : []),
     ];
   });

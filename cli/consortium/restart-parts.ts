@@ -22,7 +22,7 @@ import { encodeMessage, type Fields, readCanonical } from '../../ledger/protobuf
 import { followConfigs } from '../../ledger/verify/anchor.ts';
 import { auditHeader } from '../../ledger/verify/audit.ts';
 import type { ChainEnd } from '../../orderer/restart/operator/survey-types.ts';
-import { type Chain, refusal } from './chains.ts';
+import { type Chain, listNames, refusal } from './chains.ts';
 import {
   draftBlock,
   laterConfigsMax,
@@ -30,7 +30,6 @@ import {
   requireConfirmed,
   requireCurrent,
 } from './restart-terms.ts';
-import { listNames } from './wording.ts';
 
 /** A restart block without signatures, and the config before it. `losses`: by each survivor that has stated it. */
 export type StatedBlock = {
@@ -149,7 +148,7 @@ export function completeBlock(terms: RestartTerms, chain: Chain): VerifiedConfig
     const names = listNames(best?.signatures.map(({ name }) => name) ?? []) || 'nobody';
     throw new Failure(
       'rejected',
-      `The restart of ${channel} is signed by ${names}, and needs ${faultModel.quorum} members.`,
+      `The chain restart of ${channel} is signed by ${names}, and needs ${faultModel.quorum} members.`,
     );
   }
   const block = parseBlock(best.block)!;

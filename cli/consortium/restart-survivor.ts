@@ -13,9 +13,8 @@ import { Surveyor } from '../../orderer/restart/operator/survey.ts';
 import type { ChannelSurvey, SignedRecord } from '../../orderer/restart/operator/survey-types.ts';
 import { textOf } from '../../orderer/restart/restart-plan.ts';
 import type { Step } from '../../orderer/restart/steps.ts';
-import { genesisOf } from './chains.ts';
+import { genesisOf, listNames } from './chains.ts';
 import { isMadeFor, lostIn, nameOrderers, type StoppedChain } from './restart-terms.ts';
-import { listNames } from './wording.ts';
 
 export type Survivor = Machine & {
   /** The number of the own orderer. */
@@ -70,7 +69,7 @@ export async function openChannel(
   if (survey.holders.length === 0)
     throw new Failure(
       'unverified',
-      `No orderer shows config block ${root.block} of ${root.channel}, which your anchor has. If that is lost for good, name an earlier anchor with --anchor.`,
+      `No orderer shows config block ${root.block} of ${root.channel}, which your trust anchor has. If that is lost for good, name an earlier trust anchor with --anchor.`,
     );
   return { restart: new ChannelRestart(surveyor, { print, isDryRun }), survey, state };
 }
@@ -155,7 +154,7 @@ export async function storeBlock(base: StoppedChain, config: VerifiedConfig, sur
     if (isMadeFor(base, state)) await contact.ask({ kind: 'announce', blocks });
     else if (state.height === config.block)
       survivor.print(
-        `Your orderer has started again since the proposal, so it votes in ${config.channel} only after a quorum of others has begun a new epoch. If too few of them vote, finish this restart, and then propose another one.`,
+        `Your orderer has started again since the proposal, so it votes in ${config.channel} only after a quorum of others has begun a new epoch. If too few of them vote, finish this chain restart, and then propose another one.`,
       );
     await ask({ kind: 'append', blocks });
   }

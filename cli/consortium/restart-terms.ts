@@ -23,9 +23,8 @@ import type {
   ChannelSurvey,
   Member,
 } from '../../orderer/restart/operator/survey-types.ts';
-import { type Chain, expired, formatTime, lapsed, nonceFor, refusal } from './chains.ts';
+import { type Chain, expired, formatTime, lapsed, listNames, nonceFor, refusal } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';
-import { listNames } from './wording.ts';
 
 /** `shown` is the config on which the restart was proposed. */
 export type StoppedChain = Chain & { readonly challenges: readonly string[] };
@@ -91,7 +90,7 @@ export function readRestart(crypto: Crypto, proposal: Proposal, chains: readonly
 }
 
 function decodeTerms(crypto: Crypto, proposal: Proposal, chains: readonly Chain[]): RestartTerms {
-  if (proposal.kind !== 'restart') throw new Error('it is no restart');
+  if (proposal.kind !== 'restart') throw new Error('it is no chain restart');
   if (proposal.terms.length > termsBytesMax) throw new Error('its terms are too large');
   const limits = { cards: consentersMax, channels: 1 + listedChannelsMax };
   const { expiresMs, channels, ...read } = readCanonical('RestartTerms', proposal.terms, limits);
@@ -155,10 +154,10 @@ export function describeTerms(terms: RestartTerms): string[] {
   const omitted = listNames(all.filter((name) => !names.includes(name)));
   const lost = listNames(cards.map(({ name }) => name));
   return [
-    `Proposal ${proposalId(hash)}, for a restart of ${listNames(names)}, to begin by ${formatTime(expiresMs)}.`,
+    `Proposal ${proposalId(hash)}, for a chain restart of ${listNames(names)}, to begin by ${formatTime(expiresMs)}.`,
     ...(lost ? [`Gives up the orderers of ${lost}, and all that only they have.`] : []),
     ...new Set(stopped.flatMap(({ shown }) => describeCards(terms, shown))),
-    ...(omitted ? [`Note: it neither restarts ${omitted}, nor replaces an orderer there.`] : []),
+    ...(omitted ? [`Note: it leaves ${omitted} out, and replaces no orderer there.`] : []),
   ];
 }
 
@@ -195,7 +194,7 @@ export function requireCurrent({ cards }: RestartTerms, { shown }: Chain, config
   if (first?.history !== shown.history)
     throw refusal(`the orderers of ${shown.channel} lack its config ${toHex(shown.hash)}`);
   if (later.some(({ isRestart }) => isRestart))
-    throw lapsed(`it is outdated, because ${shown.channel} has been restarted since`);
+    throw lapsed(`it is outdated, because ${shown.channel} has had a chain restart since`);
   if (later.length > laterConfigsMax)
     throw lapsed(`it is outdated, because ${shown.channel} has had ${later.length} configs since`);
   if (lostKeys(config).join() !== lostKeys(shown).join())

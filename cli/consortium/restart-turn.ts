@@ -71,7 +71,7 @@ export async function takeTurn(terms: RestartTerms, survivor: Survivor, isDryRun
     plans.push({ channel: chain.config.channel, plan });
     return noteLosses(survivor, chain, plan);
   };
-  const risks = ['Your orderer votes no more until the restart is finished.'];
+  const risks = ['Your orderer votes no more until the chain restart is finished.'];
   const options = { ...survivor, isDryRun, lostOption: '--without', risks, onPlan } as const;
   const prepared = await prepareChannels(options, channels);
   if (typeof prepared === 'string') return prepared;

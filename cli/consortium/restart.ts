@@ -30,7 +30,7 @@ import { memberLine } from '../restart/rest-line.ts';
 import { toAcceptedLosses } from '../restart/risks.ts';
 import { SignedRestart } from '../restart/signed-restart.ts';
 import { type ApproveFlags, checkOwnCards, confirmSigning } from './approve.ts';
-import { type Chain, followChains, genesisOf, refusal } from './chains.ts';
+import { type Chain, followChains, genesisOf, listNames, refusal } from './chains.ts';
 import { formatProposal, type Proposal, writeProposal } from './proposal-file.ts';
 import { signRestart } from './restart-member.ts';
 import { completeBlock } from './restart-parts.ts';
@@ -47,7 +47,7 @@ import {
 import { takeTurn } from './restart-turn.ts';
 import { requireUsableCards } from './review.ts';
 import { openSigner } from './signer.ts';
-import { askConsent, listNames } from './wording.ts';
+import { askConsent } from './wording.ts';
 
 export type RestartFlags = ApproveFlags & {
   readonly without?: readonly number[] | undefined;
@@ -77,7 +77,7 @@ function openLossNotes(home: string, config: VerifiedConfig): LossNotes {
 const noAnchor = (channel: string) =>
   new Failure(
     'configuration',
-    `${networkHome()} has no anchor of ${channel}. Name one that you trust with --anchor.`,
+    `${networkHome()} has no trust anchor of ${channel}. Name one that you trust with --anchor.`,
   );
 
 function openSurvivor(firstChannel: string, flags: RestartFlags): Survivor {
@@ -166,7 +166,7 @@ function requireAnchorsOfMembers({ chains, cards }: RestartTerms): void {
     if (root.consortium === undefined)
       throw new Failure(
         'configuration',
-        `Nothing was signed: the former owner could have made up the configs of ${config.channel}. Name an anchor of each channel from after the conversion with --anchor.`,
+        `Nothing was signed: the former owner could have made up the configs of ${config.channel}. Name a trust anchor of each channel from after the conversion with --anchor.`,
       );
   }
 }
@@ -201,7 +201,7 @@ function restartedIn(terms: RestartTerms, chain: Chain) {
   const config = completeBlock(terms, chain);
   const newest = descendsFrom(config, chain.config) ? config : chain.config;
   if (descendsFrom(newest, config)) return { config, newest };
-  throw refusal(`its restart block is not in the chain of your anchor of ${config.channel}`);
+  throw refusal(`its restart block is not in the chain of your trust anchor of ${config.channel}`);
 }
 
 /** An orderer does not start if its ledger contradicts the anchor with which it was installed. */

@@ -16,10 +16,18 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { Membership } from '../channel/quorum-check.ts';
 import { isLoopbackHost } from '../terminal/listen.ts';
-import { type Chain, expired, followChains, lapsed, nonceFor, refusal } from './chains.ts';
+import {
+  type Chain,
+  expired,
+  followChains,
+  lapsed,
+  listNames,
+  nonceFor,
+  refusal,
+} from './chains.ts';
 import { newCardAdvice } from './install.ts';
 import type { Proposal } from './proposal-file.ts';
-import { describeProposal, type Effect, listNames } from './wording.ts';
+import { describeProposal, type Effect } from './wording.ts';
 
 export type Review = {
   readonly id: string;

@@ -16,7 +16,7 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { anchorBytesMax, configsUpTo } from '../../ledger/verify/anchor.ts';
 import { describeNeeds } from '../channel/consequences.ts';
 import { askYesOrNo } from '../terminal/question.ts';
-import { type Chain, formatTime, genesisOf, refusal } from './chains.ts';
+import { type Chain, formatTime, genesisOf, listNames, refusal } from './chains.ts';
 
 /** What a proposal does to one channel. `chain` and `before` are undefined if it founds the channel. */
 export type Effect = {
@@ -26,9 +26,6 @@ export type Effect = {
   readonly after: NextConfig;
   readonly isInForce: boolean;
 };
-
-export const listNames = (names: readonly string[]): string =>
-  [...new Set(names)].join(', ').replace(/, (?!.*, )/, ' and ');
 
 /** `nothing`: says what has not happened without an answer. */
 export async function askConsent(
@@ -95,7 +92,7 @@ function describeEffect({ part, chain, before, after }: Effect): string[] {
   // A made-up config with the true revision could hide any difference, and a former owner can sign one.
   if (part.kind === 'agreed' && before?.consortium && chain?.root?.consortium === undefined)
     lines.push(
-      'No anchor of the consortium proves that this is all. Compared with an empty channel, the proposal:',
+      'No trust anchor of the consortium proves that this is all. Compared with an empty channel, the proposal:',
       ...describeChange(undefined, after).map((line) => `  ${line}`),
     );
   lines.push(...describeNeeds(before, after));
@@ -148,7 +145,7 @@ function requireKnownChannels(
     // Each later config repeats all names, and every proposal and anchor has all configs.
     const configs = chain && !isInForce ? configsUpTo(chain.config) : [];
     if (configs.reduce((sum, { bytes }) => sum + bytes.length, 0) > 0.85 * anchorBytesMax)
-      throw refusal('it adds a channel, although the configs nearly fill an anchor already');
+      throw refusal('it adds a channel, although the configs nearly fill a trust anchor already');
     const other = effects.find((effect) => effect.part.channel === name);
     const isShown =
       other?.after.consortium !== undefined &&
@@ -170,7 +167,7 @@ function requireKnownMembers(
   const known = effects.find((effect) => effect.chain === first)?.after ?? first.config;
   if (membersOf(after) !== membersOf(known))
     throw refusal(
-      `the channel ${part.channel} would have other members than ${known.channel}, and no anchor proves who they are now. Name a new anchor of each with --anchor`,
+      `the channel ${part.channel} would have other members than ${known.channel}, and no trust anchor proves who they are now. Name a new trust anchor of each with --anchor`,
     );
 }
 

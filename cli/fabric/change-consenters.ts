@@ -42,9 +42,9 @@ export type CreateChange = (config: ConfigInForce) => ConsenterChange | Promise<
 export async function checkChange(access: ChannelAccess, change: CreateChange) {
   const config = await fetchConfig(access);
   const envelope = signChange(config, await change(config), access.administrators);
-  const proposal = envelope && proposeUpdate(nodeCrypto, config, envelope);
-  if (proposal?.kind === 'rejected') throw new Failure('rejected', proposal.why);
-  if (envelope === undefined || proposal === undefined) return undefined;
+  if (envelope === undefined) return undefined;
+  const proposal = proposeUpdate(nodeCrypto, config, envelope);
+  if (proposal.kind === 'rejected') throw new Failure('rejected', proposal.why);
   await access.requireQuorum?.(config, proposal.next);
   return { config, envelope, next: proposal.next };
 }

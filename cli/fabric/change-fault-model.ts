@@ -103,7 +103,7 @@ function toChange(
       if (!isSameCounter(wanted, listed) || hasSameKey(wanted, inForce)) return wanted;
       throw new Failure(
         'failed',
-        `A restart has replaced this counter of consenter ${id}. To use it again, first give it another instance with \`verbatim server counter renew --channel ${config.channel}\`.`,
+        `A chain restart has replaced this counter of consenter ${id}. To use it again, first give it another instance with \`verbatim server counter renew --channel ${config.channel}\`.`,
       );
     });
   return switchFaultModel(config, { name, counters });
@@ -151,10 +151,10 @@ export async function changeFaultModel(
     await changeConsenters(access, change);
     console.log(`Channel "${access.channel}" was ${before}, and is ${name}.`);
   });
-  const { home, ...options } = network;
+
   for (const [id, counter] of typed) await recordCounter(network, id, counter);
   if (only === undefined || only === network.channel)
-    await writeFabricNetwork(home, { ...options, faultModel: name });
+    await writeFabricNetwork({ ...network, faultModel: name });
 }
 
 async function findChannels(network: FabricNetwork, only: string | undefined) {

@@ -55,8 +55,13 @@ import {
   settingsFile,
 } from './home.ts';
 import { type ChannelAccess, fetchBlock, fetchConfig, fetchConfigBlock } from './orderer-client.ts';
-import { fetchFabricState, participationClient, superviseFabric } from './orderers.ts';
-import { findReadyOrderer, requireFabricQuorum, requireOthers } from './ready-orderers.ts';
+import {
+  fetchFabricState,
+  findReadyOrderer,
+  participationClient,
+  requireFabricQuorum,
+  superviseFabric,
+} from './orderers.ts';
 import { witnessesOf } from './witnesses.ts';
 
 /** Orderers are numbered from 1. */
@@ -123,7 +128,10 @@ export function removeOrderer(network: FabricNetwork, id: number): Promise<void>
       requireOthers(network, 'removed');
       await changeEntry(await openChannels(network, id), undefined);
       await begin(true);
-      await save({ ...network, orderers: network.orderers.filter((other) => other !== id) });
+      await writeFabricNetwork({
+        ...network,
+        orderers: network.orderers.filter((other) => other !== id),
+      });
     }
     await retire(network, id);
   });
@@ -157,6 +165,14 @@ export async function replaceOrderer(network: FabricNetwork, id: number): Promis
       await begin(true);
       await admit(network, id, channels);
     },
+  );
+}
+
+function requireOthers({ orderers }: FabricNetwork, change: 'removed' | 'replaced'): void {
+  if (orderers.length > 1) return;
+  throw new Failure(
+    'failed',
+    `The only orderer of a network cannot be ${change}: no other one has the chain.`,
   );
 }
 
@@ -240,7 +256,10 @@ async function admit(
       return describeSetAside(id, supervisor.folder(id), network.hosts === undefined);
     },
     record: () =>
-      save({ ...network, orderers: [...new Set([...network.orderers, id])].sort((a, b) => a - b) }),
+      writeFabricNetwork({
+        ...network,
+        orderers: [...new Set([...network.orderers, id])].sort((a, b) => a - b),
+      }),
   });
 }
 
@@ -369,9 +388,6 @@ function tipOf(block: Uint8Array): Tip {
   if (header === undefined) throw new Error('an orderer has delivered a malformed block');
   return { height: header.number + 1, tip: toHex(headerHash(nodeCrypto.sha256, header)) };
 }
-
-const save = ({ home, ...options }: FabricNetwork): Promise<void> =>
-  writeFabricNetwork(home, options);
 
 /** Creates the folder of an orderer, unless an interrupted command has done so. */
 async function prepareOrderer(network: FabricNetwork, id: number): Promise<FabricConsenter> {

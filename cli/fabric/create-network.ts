@@ -99,12 +99,11 @@ async function createFiles(
   });
   fabricConfigOfBlock(nodeCrypto, block); // throws if orderers would refuse it
   await writeFile(blockFile({ home, channel: options.channel }), block);
-  await writeFabricNetwork(home, options);
+  await writeFabricNetwork({ ...options, home });
 }
 
-export function writeFabricNetwork(home: string, options: FabricNetworkOptions): Promise<void> {
-  return writeJson(networkFile(home), options);
-}
+export const writeFabricNetwork = ({ home, ...options }: FabricNetwork): Promise<void> =>
+  writeJson(networkFile(home), options);
 
 /** Changes the provider or the access rule of all orderers. If one file is invalid, none is changed. */
 export async function changeOwnSettings(
@@ -118,7 +117,7 @@ export async function changeOwnSettings(
   const options = { ...(network.hosts && { hosts: network.hosts }), ...change };
   const texts = files.map((file) => withOwnSettings(readFileSync(file, 'utf8'), options, file));
   for (const [index, file] of files.entries()) await writeDurably(file, texts[index]!);
-  await writeFabricNetwork(home, { ...network, ...change });
+  await writeFabricNetwork({ home, ...network, ...change });
 }
 
 /** msp.MSPConfig. Throws a Failure that names the folder if channels would refuse it. */

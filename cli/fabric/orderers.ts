@@ -1,15 +1,26 @@
-/** What the supervisor needs to know about orderers for Fabric: their program, and their state. */
+/** The orderers of a network for Fabric: their program for the supervisor, their state, and which of them vote. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isUnusableCounter } from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
 import { describeFailedChecks, type readinessOf } from '../../fabric/operations/health.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';
+import { requireQuorum } from '../channel/quorum-check.ts';
 import { describeExpiryAt, isExpiry } from '../client/expired-certificates.ts';
 import { describeExpired } from '../client/status-remedies.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { fetchReadiness } from '../network/health.ts';
 import { clientsFile, tokenFile } from '../network/home.ts';
-import { type OrdererState, type StartTask, tasksIn } from '../supervisor/orderer-state.ts';
+import {
+  describeState,
+  isReady,
+  type OrdererState,
+  type StartTask,
+  tasksIn,
+} from '../supervisor/orderer-state.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
 import {
   adminAddress,
@@ -18,18 +29,14 @@ import {
   blockFile,
   counterFolder,
   type FabricNetwork,
+  findConsenterOf,
   operationsPort,
   ordererFolder,
   ordererPort,
   ordererTlsRoot,
   restPort,
 } from './home.ts';
-import {
-  type ChannelState,
-  ParticipationClient,
-  reachesUnusableCounter,
-  readAdminTls,
-} from './participation.ts';
+import { type ChannelState, ParticipationClient, readAdminTls } from './participation.ts';
 
 /** The executable `orderer`. */
 export const ordererProgram = join(import.meta.dirname, '../../fabric/main.js');
@@ -173,4 +180,72 @@ export async function fetchFabricState(
     const expiry = await describeExpiryAt(`https://${adminAddress(network, id)}`, ca);
     return { state: 'unreachable', why, deadEnd: describeExpired(id, expiry) };
   }
+}
+
+/** True if the orderer needs a counter, and reaches one that the config does not let it use. */
+const reachesUnusableCounter = ({ faultModel, counter }: ChannelState): boolean =>
+  faultModel?.name === 'hybrid' && isUnusableCounter(counter);
+
+/** After a config block or the loss of the primary, no orderer is ready for a moment. */
+const settleTimeoutMs = 10_000;
+
+/** One of these orderers that is ready. Throws a Failure with the states if there is none. */
+export async function findReadyOrderer(
+  network: FabricNetwork,
+  ids: readonly number[],
+): Promise<number> {
+  for (const deadline = performance.now() + settleTimeoutMs; ; await sleep(100)) {
+    const states = await Promise.all(ids.map((id) => superviseFabric(network).state(id)));
+    if (states.some(isReady)) return ids[states.findIndex(isReady)]!;
+    const running = states.flatMap((state, index) =>
+      state.height === undefined ? [] : describeState(ids[index]!, state),
+    );
+    if (running.length > 0 && performance.now() < deadline) continue;
+    const advice =
+      'No orderer is ready. Start them with `verbatim fabric network`. If too many have lost their votes or their counters, continue with `verbatim fabric network restart`.';
+    throw new Failure('failed', [advice, ...running].join('\n'));
+  }
+}
+
+/**
+ * Throws a Failure unless a quorum votes on the change from `config` to `next`, and after it. `stopping`: an orderer
+ * that is stopped before the change, and replaced by a new one.
+ */
+export function requireFabricQuorum(
+  network: FabricNetwork,
+  config: FabricConfig,
+  next: FabricConfig,
+  stopping?: number,
+): Promise<void> {
+  const members = network.orderers.filter((id) => findConsenterOf(network, id, config));
+  const asked = members.filter((id) => id !== stopping);
+  return requireQuorum({
+    before: config.faultModel,
+    after: next.faultModel,
+    timeoutMs: settleTimeoutMs,
+    async count() {
+      const states = await Promise.all(
+        asked.map((id) => fetchFabricState(network, id, config.channel)),
+      );
+      const notVoting = members.filter(
+        (id) => id === stopping || !isReady(states[asked.indexOf(id)]!),
+      );
+      const causes = states.flatMap((state, index) =>
+        isReady(state) ? [] : `${describeState(asked[index]!, state).replace(/\.$/, '')}.`,
+      );
+      const advice =
+        causes.length > 0
+          ? 'Start the others first, with their counters if they have any.'
+          : 'Run `verbatim fabric orderer add` first.';
+      // Consenters of other operators cannot be asked, and count as voters. So does a new orderer, which copies the
+      // chain before the change.
+      return {
+        before: config.consenters.length - notVoting.length,
+        after:
+          next.consenters.length -
+          notVoting.filter((id) => findConsenterOf(network, id, next)).length,
+        remedies: [...causes, advice],
+      };
+    },
+  });
 }

@@ -8,7 +8,6 @@ import type {
   VotedBlocksJson,
   WarningJson,
 } from '../../api/formats/json-types.ts';
-import { isUnusableCounter } from '../../api/formats/json-types.ts';
 import type { Check } from '../../api/port.ts';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
@@ -45,10 +44,6 @@ export type ChannelState = RestartState & {
   /** Version 0.4 reports none. */
   readonly warnings?: readonly WarningJson[] | undefined;
 };
-
-/** True if the orderer needs a counter, and reaches one that the config does not let it use. */
-export const reachesUnusableCounter = ({ faultModel, counter }: ChannelState): boolean =>
-  faultModel?.name === 'hybrid' && isUnusableCounter(counter);
 
 /** `id`: the number that the orderer has as a consenter of this channel. */
 export const counterSourceOf = (

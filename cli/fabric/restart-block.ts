@@ -42,6 +42,7 @@ import type { ParticipationClient } from './participation.ts';
 export type SigningOptions = {
   readonly channel: string;
   readonly orderers: readonly ParticipationClient[];
+  /** Collects the signatures of orderers that belong to different operators. */
   readonly blockFile?: string | undefined;
   readonly acceptedLosses: AcceptedLosses;
 };
@@ -185,7 +186,7 @@ function readBlockFile(file: string | undefined) {
   const voted = splitList(bytes);
   if (voted?.every((block) => withoutSignatures(block) !== undefined))
     return { restartBlock: empty, voted };
-  throw new Failure('configuration', `${file} has no blocks of a restart.`);
+  throw new Failure('configuration', `${file} has no blocks of a chain restart.`);
 }
 
 /** The chain that the first block in the file follows. The operator who wrote the file had all of it. */

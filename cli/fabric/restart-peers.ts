@@ -13,13 +13,12 @@ import { empty, fromUtf8 } from '../../ledger/protobuf.ts';
 import type { PeerChains } from '../../orderer/restart/operator/procedure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { loadAdministrator } from './change-consenters.ts';
-import { type AdminTls, type ParticipationClient, readAdminTls } from './participation.ts';
+import { type AdminTls, readAdminTls } from './participation.ts';
 
 type Append = (blocks: readonly Uint8Array[]) => Promise<void>;
 type Peer = { readonly chain: DeliverClient; readonly height: number };
 
 export type PeerOptions = {
-  readonly orderers: readonly ParticipationClient[];
   readonly tls: AdminTls | undefined;
   readonly peers: readonly PeerAccess[];
   /** True if the restart may go on although no peer answers, or not all of them. */
@@ -84,7 +83,7 @@ function describeUnaskedPeers(
     silent.length > 0
       ? `No peer at ${silent.join(', ')} delivers "${channel}"`
       : `No peer of "${channel}" was named`;
-  return `${cause}, so peers may have later blocks, which the restart would abandon. Start the peers, and name those at other addresses with --peer. If no such peer is left, add --without-peers.`;
+  return `${cause}, so peers may have later blocks, which the chain restart would abandon. Start the peers, and name those at other addresses with --peer. If no such peer is left, add --without-peers.`;
 }
 
 /** Gives every orderer the peer's blocks from `height` on. It begins one block earlier, so that a peer with another chain is rejected. */

@@ -8,29 +8,41 @@
  * else the median.
  */
 
+import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
+import { toBase64, toHex } from '../../base/text.ts';
+import { lastConfigOf } from '../../client/light/configs.ts';
 import { describeFailedChecks } from '../../fabric/operations/health.ts';
+import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import { empty } from '../../ledger/protobuf.ts';
 import { ChannelRestart } from '../../orderer/restart/operator/channel-restart.ts';
 import type { CommonChain } from '../../orderer/restart/operator/common-chain.ts';
+import { Contact, thisMachine } from '../../orderer/restart/operator/contact.ts';
 import { prepareChannels, type RestartConsent } from '../../orderer/restart/operator/procedure.ts';
-import type { Member } from '../../orderer/restart/operator/survey-types.ts';
+import { Surveyor } from '../../orderer/restart/operator/survey.ts';
 import { refusalsMax } from '../../orderer/restart/restart-plan.ts';
-import type { NamedCounters } from '../channel/counters.ts';
+import type { Answer, Step } from '../../orderer/restart/steps.ts';
+import { type NamedCounters, withPresentCounters } from '../channel/counters.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { withPresentCounters } from '../restart/present-counters.ts';
 import { type LocalCopies, localRisksOf } from '../restart/risks.ts';
-import { waitOut } from '../terminal/progress.ts';
-import { clientOf, endInBlockFile, signBlock, votedBlocksIn } from './restart-block.ts';
-import { openSurveyor } from './restart-line.ts';
+import { waitUntilVoting } from '../restart/survivors.ts';
+import { repeatUntil } from '../terminal/progress.ts';
+import type { ParticipationClient } from './participation.ts';
+import {
+  clientOf,
+  endInBlockFile,
+  type SigningOptions,
+  signBlock,
+  votedBlocksIn,
+} from './restart-block.ts';
 import { connectToPeers, type PeerOptions } from './restart-peers.ts';
+import { isSameBlock, toRoot } from './witnesses.ts';
 
 export type RestartOptions = RestartConsent &
+  SigningOptions &
   PeerOptions & {
-    readonly channel: string;
-    /** Collects the signatures of orderers that belong to different operators. */
-    readonly blockFile?: string | undefined;
     /** Counters with new keys, and those of other operators' orderers. */
     readonly counters: NamedCounters;
     /** The number of orderers that the operator has named as lost. */
@@ -41,9 +53,6 @@ export type RestartOptions = RestartConsent &
     /** Called when the orderers have signed the restart, with the config block before it. */
     readonly onSigned?: (configBlock: Uint8Array) => Promise<void>;
   };
-
-/** Maximum time until an orderer is ready after the restart. */
-const timeoutMs = 60_000;
 
 /** Returns a sentence about the result; undefined if the channel orders and needs no restart. */
 export async function restartChannel(options: RestartOptions): Promise<string | undefined> {
@@ -80,7 +89,19 @@ export async function restartChannel(options: RestartOptions): Promise<string | 
   if (signers.length < quorum)
     return `${blockFile} has ${signers.length} of the ${quorum} signatures that "${channel}" needs. The operator of the next orderer runs this command with that file.`;
   await restart.append(chain, [bytes]);
-  return waitUntilReady(options, chain);
+  const problems = await waitUntilVoting(chain.config, chain.peers, async (peer) => {
+    const state = await clientOf(options, peer)
+      .state(channel)
+      .catch(() => undefined);
+    if (state === undefined) return { state: 'unreachable', why: `no answer at ${peer.address}` };
+    const isVoting = state.isConfigInForce && !state.isRecovering;
+    const why = describeFailedChecks(state) || (isVoting ? '' : 'it does not vote');
+    return { state: why ? 'not ready' : 'ready', why };
+  });
+  return [
+    `Channel "${channel}" orders again, after the config block ${chain.height}.`,
+    ...problems,
+  ].join('\n');
 }
 
 /** Throws a Failure for what must stop the restart before it changes anything. */
@@ -138,30 +159,100 @@ async function copy(
   if (errors.length > refusalsMax(config, orderers.length)) throw errors[0];
 }
 
-async function waitUntilReady(options: RestartOptions, { config, height, peers }: CommonChain) {
-  const { channel } = options;
-  const findProblem = async (peer: Member): Promise<string> => {
-    const state = (await clientOf(options, peer).state(channel))!;
-    const isVoting = state.isConfigInForce && !state.isRecovering;
-    return describeFailedChecks(state) || (isVoting ? '' : 'it does not vote');
-  };
-  let problems: string[] = [];
-  await waitOut(timeoutMs, async () => {
-    const found = await Promise.all(
-      peers.map((peer) => findProblem(peer).catch(() => 'no answer')),
-    );
-    problems = peers.flatMap(({ address }, index) =>
-      found[index] ? `  ${address}: ${found[index]}` : [],
-    );
-    return problems[0];
+/** An orderer refuses while it opens the channel. */
+const openingTimeoutMs = 60_000;
+/** For the way back to a config that all have. A liar could delay each step of it. */
+const searchTimeoutMs = 30_000;
+
+export async function openSurveyor(ports: SigningOptions): Promise<Surveyor> {
+  const { channel, orderers, acceptedLosses } = ports;
+  const trust = await repeatUntil(performance.now() + openingTimeoutMs, () => findRoot(ports));
+  const contacts = orderers.map((client) => {
+    const send = (request: Uint8Array) => client.takeRestartStep(channel, request);
+    const askEarlierVersion = (step: Step) => askByEarlierRoutes(client, channel, step);
+    return new Contact({ address: client.address, send, askEarlierVersion }, thisMachine, []);
   });
-  if (problems.length <= refusalsMax(config, peers.length))
-    return [
-      `Channel "${channel}" orders again, after the config block ${height}.`,
-      ...problems,
-    ].join('\n');
+  return new Surveyor({ ...thisMachine, ...trust, lost: [], acceptedLosses }, contacts);
+}
+
+/**
+ * The commands for Fabric have no block 0. So they trust the newest config that more than half of the orderers have
+ * which the operator has named. A single one could forge it, and list its own key as that of its counter.
+ *
+ * But those may have been restored from a backup of an abandoned chain, and the intact orderer could then show no
+ * chain at all. With `hardened` the restart would go on without it, so the root goes back to a config that all have.
+ */
+async function findRoot({ channel, orderers }: SigningOptions) {
+  const askAll = (fetch: (client: ParticipationClient) => Promise<Uint8Array>) =>
+    Promise.all(orderers.map((client) => fetch(client).catch(() => empty)));
+  const fetchCommon = async (number: number) => {
+    const blocks = await askAll((client) => client.block(channel, number));
+    const count = (block: Uint8Array) => blocks.filter((each) => isSameBlock(each, block)).length;
+    const bytes = blocks.find((block) => 2 * count(block) > orderers.length);
+    return bytes && { bytes, isUnanimous: count(bytes) === orderers.length };
+  };
+  const fetchConfig = async (number: number) => {
+    const found = await fetchCommon(number);
+    return found && attempt(() => ({ ...toRoot(found.bytes), ...found }));
+  };
+  const newest = await askAll((client) => client.configBlock(channel));
+  const first = await fetchCommon(0);
+  const numbers = newest.flatMap((block) => parseBlockHeader(block)?.number ?? []);
+  for (const number of new Set([...numbers.sort((a, b) => b - a), 0])) {
+    let config = await fetchConfig(number);
+    if (first === undefined || config === undefined) continue;
+    const deadlineMs = performance.now() + searchTimeoutMs;
+    while (!config.isUnanimous && config.block > 0 && performance.now() < deadlineMs) {
+      const before = await fetchCommon(config.block - 1);
+      const earlier = await fetchConfig(lastConfigOf(before?.bytes ?? empty) ?? 0);
+      if (!earlier?.settings.hardened || earlier.block >= config.block) break;
+      config = earlier;
+    }
+    return {
+      root: config,
+      genesis: toHex(headerHash(nodeCrypto.sha256, parseBlockHeader(first.bytes)!)),
+    };
+  }
   throw new Failure(
-    'timeout',
-    `Block ${height} is stored, but "${channel}" is not ready:\n${problems.join('\n')}`,
+    newest.some((block) => block.length === 0) ? 'rejected' : 'unverified',
+    `No more than half of the named orderers serve the same config of "${channel}".`,
   );
+}
+
+async function askByEarlierRoutes(
+  client: ParticipationClient,
+  channel: string,
+  { kind, number = 0, blocks = [] }: Step,
+): Promise<Answer> {
+  switch (kind) {
+    case 'state': {
+      const found = await client.state(channel);
+      if (found === undefined)
+        throw new Error(
+          'it has not joined the channel, or its version cannot make a chain restart',
+        );
+      const { counter, ...state } = found;
+      return {
+        state: { ...state, challenge: '', serial: 0, seenHeight: 0, ...(counter && { counter }) },
+      };
+    }
+    case 'block':
+      return { blocks: [toBase64(await client.block(channel, number))] };
+    case 'report':
+      return { report: await client.votedBlocks(channel) };
+    case 'check':
+      return { verdict: await client.checkVotedBlocks(channel, blocks, false) };
+    case 'abstain':
+    case 'sign': {
+      if (kind === 'abstain' && !(await client.votedBlocks(channel)).mayVote) return {};
+      const verdict = await client.checkVotedBlocks(channel, blocks, true);
+      return verdict.why === undefined ? { verdict } : { why: verdict.why };
+    }
+    case 'append':
+      await client.append(channel, blocks);
+      return {};
+    default:
+      // These versions list no configs, and follow the longest chain by themselves.
+      return {};
+  }
 }

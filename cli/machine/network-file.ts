@@ -67,6 +67,6 @@ export function readNetworkFile<Rest>(
   }
   throw new Failure(
     'configuration',
-    `${file} is damaged: channel, basePort, orderers or another member is missing or invalid. To repair it, ${remedy}.`,
+    `${file} is damaged: channel, basePort, orderers or another field is missing or invalid. To repair it, ${remedy}.`,
   );
 }

@@ -11,11 +11,16 @@ export const idsUpTo = (count: number): number[] =>
   Array.from({ length: count }, (_, index) => index + 1);
 
 /**
- * Throws a Failure if a new network has several orderers that tolerate no fault, unless its fault model
- * was chosen. `faultModel`: as it was typed.
+ * The number of orderers of a new network. Throws a Failure if several would tolerate no fault, unless the fault model
+ * was chosen. Both arguments are as they were typed.
  */
-export function requireOrdererCount(count: number, faultModel: FaultModelName | undefined): void {
-  if (faultModel !== undefined || count === 1 || faultModelOf('byzantine', count).f > 0) return;
+export function chooseOrdererCount(
+  count: number | undefined,
+  faultModel: FaultModelName | undefined,
+): number {
+  if (count === undefined) return (faultModel ?? 'byzantine') === 'byzantine' ? 4 : 3;
+  if (faultModel !== undefined || count === 1 || faultModelOf('byzantine', count).f > 0)
+    return count;
   throw new Failure(
     'usage',
     `${count} orderers tolerate no fault in the default fault model, byzantine, which needs 4. With --fault-model crash, 3 tolerate one that crashes. With --fault-model hybrid, 3 and their trusted counters tolerate a Byzantine one. docs/fault-models.md helps to choose.`,

@@ -2,8 +2,7 @@
 
 import { Failure } from '../../base/failure.ts';
 import { formatAddress } from '../../base/text.ts';
-import type { Administration } from '../channel/administration.ts';
-import { fetchConfig } from '../channel/config-change.ts';
+import { type Administration, fetchConfig } from '../channel/administration.ts';
 import { parseAddress } from '../machine/addresses.ts';
 import { environmentOf, readFolderConfig } from '../machine/orderer-folder.ts';
 import { listOrdererFolders } from '../machine/unit.ts';

@@ -4,7 +4,6 @@ import { Failure } from '../../base/failure.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
-import { serializedIdentity } from '../../ledger/envelope.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { ConfigChange } from '../../ledger/updates/update.ts';
@@ -14,6 +13,7 @@ import { hasSameKey } from '../channel/counters.ts';
 import { accessToAll } from '../channel/network-channels.ts';
 import { confirmChain, type SurveyOptions } from '../client/chain-survey.ts';
 import { requireRemovable } from '../machine/orderer-ids.ts';
+import { identityOf } from '../network/create-network.ts';
 import { fetchChain } from '../network/health.ts';
 import { channelUrl } from '../network/home.ts';
 import type { MemberChain, MemberChannel, Tip } from './procedure.ts';
@@ -82,7 +82,7 @@ function requireStayingQuorum({ consenters, faultModel }: ChannelConfig, id: num
   throw new Failure(
     'failed',
     consenters.length === 1
-      ? 'The members of a channel with a single orderer cannot be changed: it is for development. Create another network.'
+      ? 'A channel with a single orderer cannot get other orderers or keys: it is for development. Create another network.'
       : `The orderers that stay as they are would be no quorum of ${quorum}. Run \`verbatim network add\` first.`,
   );
 }
@@ -112,8 +112,7 @@ export function replaceMember(
   const next: ConsenterEntry[] = [...consenters];
   next.splice(index < 0 ? next.length : index, 1, ...added);
   if (settings.writers === 'anyone') return { consenters: next };
-  const identityOf = (consenter: ConsenterEntry) =>
-    serializedIdentity(consenter.mspId, consenter.identity);
+
   const removed = index < 0 ? undefined : identityOf(consenters[index]!);
   const remaining = writers.filter(
     (writer) => removed === undefined || !equalBytes(writer, removed),

@@ -21,7 +21,7 @@ import { ordererKeyFile } from '../network/create-network.ts';
 import { fetchCluster, requireSameClock } from '../network/health.ts';
 import { channelUrl, counterHome, findOrdererFolders } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
-import { knowsSetting, laterSettingsOf } from '../network/versions.ts';
+import { laterSettingsOf, requireVersions } from '../network/versions.ts';
 import { provideCounter } from '../supervisor/counters.ts';
 import { recordAddresses, recordMachine, recordMembers } from './addresses.ts';
 import { entryOf, fetchTip, memberChannels } from './consenter-change.ts';
@@ -35,7 +35,6 @@ import {
 import {
   admitOrderer,
   changeEntry,
-  describeReplaced,
   describeSetAside,
   keepOldFolder,
   type Place,
@@ -68,7 +67,13 @@ function admit<Orderer extends NewOrderer>(
     async start(orderer) {
       const { url, member } = orderer;
       await installer.start(orderer);
-      await requireFittingVersion(configs, orderer);
+      // The others would refuse an earlier version. An orderer that does not respond is reported by a later step.
+      const reports = await fetchCluster(url).then(
+        (report) => [{ ...report, self: id }],
+        () => [],
+      );
+      for (const setting of configs.flatMap(({ settings }) => laterSettingsOf(settings)))
+        requireVersions(reports, setting);
       await requireSameClock(survey.urls, survey.config, url);
       if (member.counter)
         await requireRunningCounter(counterSourceOf({ id, url }), member.counter, '--counter ');
@@ -143,6 +148,13 @@ export async function joinOrderer(
   return `Orderer ${id} is in the channel and ready.${note}`;
 }
 
+/** The result of a replacement in a local network. An orderer that had lost its folder leaves no old one. */
+function describeReplaced(id: number, folder: string): string {
+  const oldFolder = `${folder}.old`;
+  const kept = existsSync(oldFolder) ? ` An earlier folder of it is kept as ${oldFolder}.` : '';
+  return `Orderer ${id} was replaced.${kept}`;
+}
+
 /** Lists the new key of an orderer that already runs in a new volume. `urls`: those that the command was given. */
 export async function replaceByCard(
   survey: Survey,
@@ -195,24 +207,6 @@ async function chooseCounter(
     'usage',
     `Orderer ${id} needs a counter for channel "${hybrid.channel}". Create and start one on its machine, as docs/fault-models.md shows. Then add what \`verbatim server counter create\` has printed: --counter <key>:<instance>`,
   );
-}
-
-/** The others would refuse an orderer of an earlier version in a channel with a later setting. */
-async function requireFittingVersion(
-  configs: readonly ChannelConfig[],
-  { url, member }: NewOrderer,
-): Promise<void> {
-  const report = await fetchCluster(url).catch(() => undefined);
-  // An orderer that does not respond is reported by the next step.
-  if (report === undefined) return;
-  for (const { channel, settings } of configs) {
-    const unknown = laterSettingsOf(settings).find((name) => !knowsSetting(report, name));
-    if (unknown === undefined) continue;
-    throw new Failure(
-      'failed',
-      `Orderer ${member.id} runs an earlier version, which cannot take part in channel "${channel}" with its setting ${unknown}. Upgrade it, and run the same command again. No channel was changed.`,
-    );
-  }
 }
 
 /** The lowest number that is neither that of a member nor that of a folder. */

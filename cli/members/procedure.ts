@@ -81,7 +81,7 @@ export async function waitForCopy<Orderer>(
     if (difference === undefined) return;
     throw new Failure(
       'unverified',
-      `${difference}, as after a restore of the members. The channel was not changed. ${await place.setAside(orderer)}`,
+      `${difference}, as after a restore of those orderers. The channel was not changed. ${await place.setAside(orderer)}`,
     );
   };
   await waitForHeight(1);
@@ -153,13 +153,6 @@ export function keepOldFolder(folder: string): void {
   renameSync(folder, oldFolder);
 }
 
-/** The result of a replacement in a local network. An orderer that had lost its folder leaves no old one. */
-export function describeReplaced(id: number, folder: string): string {
-  const oldFolder = `${folder}.old`;
-  const kept = existsSync(oldFolder) ? ` An earlier folder of it is kept as ${oldFolder}.` : '';
-  return `Orderer ${id} was replaced.${kept}`;
-}
-
 /** The number of blocks that an orderer has, and the hash of the newest in hex. */
 export type Tip = { readonly height: number; readonly tip: string };
 
@@ -195,7 +188,7 @@ export async function findOtherChain(
   if (problem === undefined || !isUnknown) return problem;
   throw new Failure(
     'unreachable',
-    `The chain of orderer ${id} could not be compared with that of the members: ${problem.replace(/\.$/, '')}. The channel was not changed. Run the same command again.`,
+    `The chain of orderer ${id} could not be compared with that of the others: ${problem.replace(/\.$/, '')}. The channel was not changed. Run the same command again.`,
   );
 }
 
@@ -204,12 +197,12 @@ async function compare(id: number, fetchTip: () => Promise<Tip>, members: Member
   const number = height - 1;
   const membersHeight = await members.fetchHeight();
   if (membersHeight > 0 && membersHeight < height)
-    return `Orderer ${id} has the blocks up to ${number}, and the members only those up to ${membersHeight - 1}`;
+    return `Orderer ${id} has the blocks up to ${number}, and the others only those up to ${membersHeight - 1}`;
   const hashes = await members.fetchHashes(number);
   if (hashes.length === 0) throw new Error(`none of them serves block ${number}`);
   // One faulty member must neither hide a difference nor keep a new orderer out.
   const sameCount = hashes.filter((hash) => hash === tip).length;
   return 2 * sameCount >= hashes.length
     ? undefined
-    : `Orderer ${id} has another block ${number} than the members`;
+    : `Orderer ${id} has another block ${number} than the others`;
 }

@@ -5,15 +5,15 @@
 
 import { rmSync, statSync } from 'node:fs';
 import { Failure } from '../../base/failure.ts';
-import { accessTo, findConsenter, type Survey } from '../channel/administration.ts';
-import { fetchConfig, inEach } from '../channel/config-change.ts';
+import { accessTo, fetchConfig, findConsenter, type Survey } from '../channel/administration.ts';
+import { inEach } from '../channel/config-change.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { findVoters } from '../channel/quorum-check.ts';
 import { requireKeyProof } from '../client/installations.ts';
 import { findResponders } from '../client/responders.ts';
 import { provideKey, useNextKey } from '../machine/durable-files.ts';
 import { readPublicKeyFile } from '../network/card-file.ts';
-import { ordererKeyFile } from '../network/create-network.ts';
+import { nextKeyFile, ordererKeyFile } from '../network/create-network.ts';
 import { type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
 import { waitOut } from '../terminal/progress.ts';
@@ -39,17 +39,11 @@ export async function rekeyOrderer(
   options: RekeyOptions,
 ): Promise<string> {
   const { config, responders, installations, local } = survey;
-  const { publicKey: file, withoutProof = false, machine } = options;
+  const { publicKey: file, withoutProof = false, machine = local && keysHere(local, id) } = options;
   const consenter = findConsenter(config, id);
   const place = placeOf(survey, id);
-  const keyFile = local
-    ? ordererKeyFile(ordererHome(local.home, id))
-    : `${folderAt(installations, id)}/key.pem`;
-  const identity = local
-    ? await prepareNextKey(local, keyFile, id)
-    : file
-      ? readPublicKeyFile(file)
-      : await machine?.createNextKey();
+  const keyFile = `${folderAt(installations, id)}/key.pem`;
+  const identity = file ? readPublicKeyFile(file) : await machine?.createNextKey();
   if (!identity) throw new Failure('unfinished', stepsForKey(survey, id, keyFile));
   const member = { ...consenter, identity, counter: undefined };
   const url = responders.find((found) => found.id === id)?.url;
@@ -57,15 +51,11 @@ export async function rekeyOrderer(
   if (!isListed(config, member) && !isAbsent) await requireKeyProof(url, member);
   const channels = memberChannels(survey, await fetchFurtherChannels(survey), id);
   await changeEntry(channels, member);
-  if (local) {
-    await useNextKey(keyFile);
-    return `Orderer ${id} uses a new key.`;
-  }
-  if (!isAbsent)
+  if (!isAbsent && !local)
     await inEach(channels, ({ name }) => waitUntilVoting(accessTo(survey, name).urls, id));
   if (machine) {
     await machine.useNextKey();
-    return isAbsent
+    return isAbsent && !local
       ? `Orderer ${id} has a new key. Start it${place}.`
       : `Orderer ${id} uses a new key.`;
   }
@@ -77,15 +67,21 @@ export async function rekeyOrderer(
   );
 }
 
-/** Creates the successor of a key on this machine. Returns its public key. */
-async function prepareNextKey(local: Network, keyFile: string, id: number): Promise<string> {
-  const missing = supervise(local).findMissingFolder(id);
-  if (missing !== undefined) throw missing;
-  const file = `${keyFile}.next`;
-  // An earlier change may still put the key in this file in force, or has done so. A power failure can
-  // leave the file empty.
-  if (statSync(file, { throwIfNoEntry: false })?.size === 0) rmSync(file);
-  return (await provideKey(file)).publicKeyPem;
+/** The steps for an orderer of a network on this machine. */
+function keysHere(local: Network, id: number): RekeyOptions['machine'] {
+  const folder = ordererHome(local.home, id);
+  return {
+    async createNextKey() {
+      const missing = supervise(local).findMissingFolder(id);
+      if (missing !== undefined) throw missing;
+      // An earlier change may still put the key in this file in force, or has done so. A power failure can
+      // leave the file empty.
+      const file = nextKeyFile(folder);
+      if (statSync(file, { throwIfNoEntry: false })?.size === 0) rmSync(file);
+      return (await provideKey(file)).publicKeyPem;
+    },
+    useNextKey: () => useNextKey(ordererKeyFile(folder)),
+  };
 }
 
 function stepsForKey(survey: Survey, id: number, keyFile: string): string {

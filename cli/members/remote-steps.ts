@@ -12,12 +12,12 @@ import { fetchCluster } from '../network/health.ts';
 import { findNetwork, isOwnAddress, networkHome, sharedFiles } from '../network/home.ts';
 import { watchStarts } from '../network/starting-orderers.ts';
 import { waitOut } from '../terminal/progress.ts';
-import { type Addresses, addressFlags, quoteForShell } from './addresses.ts';
+import { addressFlags, quoteForShell } from './addresses.ts';
 import { isListed } from './consenter-change.ts';
 import type { JoiningOrderer } from './joining-folder.ts';
 
 /** `unit`: systemd runs the orderers as `docs/operations.md` says. `unknown`: no orderer reports it. */
-export type Layout = 'unit' | 'other' | 'unknown';
+type Layout = 'unit' | 'other' | 'unknown';
 
 /** Where the orderer runs, for a message. */
 export function placeOf(survey: Survey, id: number): string {
@@ -45,7 +45,7 @@ export function listSteps(steps: readonly string[], layout: Layout): string {
 }
 
 /** Brings the folder of a new orderer from this machine to its own, and starts it. `api`: its URL. */
-export function installSteps(layout: Layout, folder: string, id: number, api: string): string[] {
+function installSteps(layout: Layout, folder: string, id: number, api: string): string[] {
   const { hostname } = new URL(api);
   const host = withoutBrackets(hostname);
   const files = [...sharedFiles(dirname(folder)), folder];
@@ -76,32 +76,6 @@ export function installSteps(layout: Layout, folder: string, id: number, api: st
     `scp -rp ${files.map(quoteForShell).join(' ')} ${hostname}:verbatim/`,
   );
   return [copy, start(`verbatim/${basename(folder)}`)];
-}
-
-/**
- * Gives other orderers the addresses of orderer `id`. `others`: the installations of those that lack
- * them. `unchecked`: orderers that do not report theirs, and may not have the command.
- */
-export function addressSteps(
-  id: number,
-  addresses: Addresses,
-  others: readonly InstallationJson[],
-  unchecked: readonly number[],
-): string[] {
-  const command = `verbatim network address ${id} ${addressFlags(addresses)}`;
-  const commands = others.map(({ folder }) =>
-    unitOrdererOf(folder) === undefined ? `${command} --home ${quoteForShell(folder)}` : command,
-  );
-  const ids = others.map((other) => other.id).join(', ');
-  const byCommand = step(
-    `On the machines of the orderers ${ids}, set the addresses of orderer ${id}. No restart is needed:`,
-    ...new Set(commands),
-  );
-  const byHand = step(
-    `In the orderer.json of the orderers ${unchecked.join(', ')}, set its address in transport.addresses. No restart is needed:`,
-    `"${id}": "${addresses.transport}"`,
-  );
-  return [...(others.length > 0 ? [byCommand] : []), ...(unchecked.length > 0 ? [byHand] : [])];
 }
 
 /** The folder of an orderer on its machine, for a command. */
@@ -175,14 +149,33 @@ function findWithoutAddress(
   );
 }
 
-/** The steps that give the other members the addresses of a new orderer, if they lack them. */
+/** The steps that give the other orderers the addresses of a new one, if they lack them. */
 export function stepsForOthers(survey: Survey, orderer: JoiningOrderer): string[] {
-  const { id } = orderer.member;
+  const {
+    member: { id },
+    addresses,
+    hasNewAddress,
+  } = orderer;
+  const others = findWithoutAddress(survey, orderer);
+  // These do not report their addresses, and may not have the command.
   const unchecked = survey.config.consenters
     .map((member) => member.id)
-    .filter((other) => other !== id && orderer.hasNewAddress !== false)
+    .filter((other) => other !== id && hasNewAddress !== false)
     .filter((other) => !survey.installations.some((found) => found.id === other));
-  return addressSteps(id, orderer.addresses, findWithoutAddress(survey, orderer), unchecked);
+  const command = `verbatim network address ${id} ${addressFlags(addresses)}`;
+  const commands = others.map(({ folder }) =>
+    unitOrdererOf(folder) === undefined ? `${command} --home ${quoteForShell(folder)}` : command,
+  );
+  const ids = others.map((other) => other.id).join(', ');
+  const byCommand = step(
+    `On the machines of the orderers ${ids}, set the addresses of orderer ${id}. No restart is needed:`,
+    ...new Set(commands),
+  );
+  const byHand = step(
+    `In the orderer.json of the orderers ${unchecked.join(', ')}, set its address in transport.addresses. No restart is needed:`,
+    `"${id}": "${addresses.transport}"`,
+  );
+  return [...(others.length > 0 ? [byCommand] : []), ...(unchecked.length > 0 ? [byHand] : [])];
 }
 
 export function stepsToInstall(

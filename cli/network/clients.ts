@@ -33,7 +33,7 @@ import { requestTimeoutMs } from './health.ts';
 import { clientsFile, orderersTokenFile, tokenFile } from './home.ts';
 
 /** The entry with which orderers read each other's chain. */
-export const commandLineName = 'command-line';
+const commandLineName = 'command-line';
 export const orderersName = 'orderers';
 
 /** 256 random bits. The prefix lets scanners find tokens that were published by mistake. */

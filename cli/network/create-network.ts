@@ -212,11 +212,16 @@ export function listedWriters(
 ): Uint8Array[] {
   return [
     ...(clientKey === undefined ? [] : [serializedIdentity(clientMsp, clientKey)]),
-    ...consenters.map(({ mspId, identity }) => serializedIdentity(mspId, identity)),
+    ...consenters.map(identityOf),
   ];
 }
 
+export const identityOf = ({ mspId, identity }: ConsenterEntry): Uint8Array =>
+  serializedIdentity(mspId, identity);
+
 export const ordererKeyFile = (folder: string): string => join(folder, 'key.pem');
+
+export const nextKeyFile = (folder: string): string => `${ordererKeyFile(folder)}.next`;
 
 /** See `docs/compatibility.md`. */
 const storedFormat = 6;

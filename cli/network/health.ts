@@ -1,14 +1,13 @@
 /** Queries the status and readiness of orderers, as they report it themselves. */
 
 import { hasTypesOf, type Typed } from '../../api/formats/json-schema.ts';
-import * as schemas from '../../api/formats/json-types.ts';
-import {
-  type ChainJson,
-  type ClusterJson,
-  type HealthJson,
-  isUnusableCounter,
-  type ProblemJson,
+import type {
+  ChainJson,
+  ClusterJson,
+  HealthJson,
+  ProblemJson,
 } from '../../api/formats/json-types.ts';
+import * as schemas from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
 import { defaultFetch, ResponseError, readBody, request } from '../../client/request.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
@@ -72,15 +71,6 @@ export async function requestHealth(url: string): Promise<HealthJson> {
   if ('checks' in body && hasTypesOf(schemas.health, body)) return body as HealthJson;
   // An orderer with too many connections responds with a problem document.
   throw new Error(`status ${body.status} without the checks`);
-}
-
-/** True if the orderer with this health needs a counter, and reaches one that the config does not let it use. */
-export async function reachesUnusableCounter(
-  url: string,
-  { checks }: HealthJson,
-): Promise<boolean> {
-  if (checks['counter']?.status !== 'fail') return false;
-  return isUnusableCounter((await fetchCluster(url).catch(() => undefined))?.counter);
 }
 
 /** Number of blocks that the orderer has; undefined if it does not respond. */

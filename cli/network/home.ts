@@ -6,6 +6,7 @@ import { homedir, networkInterfaces, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { succeeds } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
+import { withEnding } from '../../base/io/durable-write.ts';
 import { packageFolder } from '../../base/version.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
@@ -87,6 +88,13 @@ export const localSnapshotFolder = (home: string, genesis: string): string =>
 /** Block 0 of a channel that `verbatim network channels add` has created. */
 export const channelFile = (home: string, name: string): string =>
   join(home, 'channels', `${name}.block`);
+
+/**
+ * The newest config block that a command on this machine has put in force. No backup has it, so after a restore of all
+ * orderers it shows which changes the restore has undone.
+ */
+export const newestConfigFile = (home: string, channel: string): string =>
+  withEnding(join(home, `newest-config.${channel}`), '.block');
 /** The names of the channels with such a file. */
 export const findAddedChannels = (home: string): string[] =>
   (existsSync(join(home, 'channels')) ? readdirSync(join(home, 'channels')) : [])

@@ -185,13 +185,11 @@ export async function changeEndpoints(
   provider: Provider,
 ): Promise<Network> {
   const moved = { ...network, basePort };
-  // All of them first: if one cannot be read, nothing is changed.
-  const current = moved.orderers.map((id) => readSettings(network, id));
   // The first orderer is last, because its settings tell a repeated command which provider the network has.
-  for (const [index, id] of [...moved.orderers.entries()].reverse()) {
-    const settings = createSettings({ ...current[index]!, transport: { provider } }, moved, id);
-    await writeJson(settingsFile(ordererHome(moved.home, id)), settings);
-  }
+  const folders = moved.orderers.map((id) => ordererHome(moved.home, id)).reverse();
+  await prepareSettings(folders, (settings) =>
+    createSettings({ ...settings, transport: { provider } }, moved, settings.id),
+  )();
   if (basePort !== network.basePort) await writeNetwork(moved.home, moved);
   return openNetwork(moved.home);
 }

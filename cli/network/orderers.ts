@@ -1,6 +1,7 @@
 /** What the supervisor needs to know about REST orderers: their program, and their state. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { type HealthJson, isUnusableCounter } from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
 import { reasonOf } from '../../client/request.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
@@ -9,7 +10,7 @@ import { restPorts } from '../machine/ports.ts';
 import type { OrdererState } from '../supervisor/orderer-state.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
 import { joinChannel, listChannels } from './channels.ts';
-import { fetchHeight, notReadyReasons, reachesUnusableCounter, requestHealth } from './health.ts';
+import { fetchCluster, fetchHeight, notReadyReasons, requestHealth } from './health.ts';
 import {
   apiUrl,
   channelFile,
@@ -102,6 +103,12 @@ export async function fetchChannelState(
     needsConfig: !isRecovering && (await reachesUnusableCounter(url, health)),
     needsRestart: quorum?.needsRestart === true,
   };
+}
+
+/** True if the orderer with this health needs a counter, and reaches one that the config does not let it use. */
+async function reachesUnusableCounter(url: string, { checks }: HealthJson): Promise<boolean> {
+  if (checks['counter']?.status !== 'fail') return false;
+  return isUnusableCounter((await fetchCluster(url).catch(() => undefined))?.counter);
 }
 
 function unreachableState(url: string, id: number, reason: string): OrdererState {

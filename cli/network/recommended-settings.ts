@@ -15,7 +15,7 @@ type Settings = {
 /** For a channel that is not hardened. The remedy switches `strictBlocks` on, too. */
 export function describeMissingSettings({ strictBlocks }: Settings, remedy: string): string {
   const risk = strictBlocks
-    ? 'The channel lacks the setting hardened. So a faulty orderer can hinder a restart, or the recovery of another orderer after pruning.'
+    ? 'The channel lacks the setting hardened. So a faulty orderer can hinder a chain restart, or the recovery of another orderer after pruning.'
     : 'The channel lacks the setting strictBlocks, and so is not hardened. A faulty orderer can have an old transaction ordered again, or pass off blocks of another chain with the same keys and name.';
   return `${risk} When all orderers are upgraded and running, switch it on with ${remedy}.`;
 }

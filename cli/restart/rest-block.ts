@@ -20,10 +20,10 @@ import {
   type NamedCounters,
   nameCounters,
   requireRunningCounter,
+  withPresentCounters,
 } from '../channel/counters.ts';
 import { findRoot } from '../client/chain-survey.ts';
 import { replaceMember } from '../members/consenter-change.ts';
-import { withPresentCounters } from './present-counters.ts';
 import { restLine } from './rest-line.ts';
 import { SignedRestart } from './signed-restart.ts';
 

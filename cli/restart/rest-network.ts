@@ -2,13 +2,15 @@
  * `verbatim network restart`: the steps of `procedure.ts` that are special to a REST network. The administrator signs
  * the restart block, which may also replace lost orderers by new ones.
  */
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import { haveSameConfig } from '../../ledger/config/operator-restart.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { CommonChain } from '../../orderer/restart/operator/common-chain.ts';
 import {
   type ChannelToRestart,
@@ -18,9 +20,19 @@ import {
 } from '../../orderer/restart/operator/procedure.ts';
 import type { Member } from '../../orderer/restart/operator/survey-types.ts';
 import { dissentersMax, refusalsMax } from '../../orderer/restart/restart-plan.ts';
-import { type Administration, accessTo, type Survey } from '../channel/administration.ts';
-import { fetchConfig, inEach, requireOwner } from '../channel/config-change.ts';
-import { isHybrid, type NamedCounters, nameCounters } from '../channel/counters.ts';
+import {
+  type Administration,
+  accessTo,
+  fetchConfig,
+  type Survey,
+} from '../channel/administration.ts';
+import { inEach, requireOwner } from '../channel/config-change.ts';
+import {
+  isHybrid,
+  type NamedCounters,
+  nameCounters,
+  withPresentCounters,
+} from '../channel/counters.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { describeMissingKey, fetchInstallations, holdsKey } from '../client/installations.ts';
 import { findResponders } from '../client/responders.ts';
@@ -44,15 +56,13 @@ import {
   stepsForOthers,
   stepsToInstall,
 } from '../members/remote-steps.ts';
-import { channelUrls, type Network, ordererHome } from '../network/home.ts';
-import { readNewestConfig } from '../network/newest-config.ts';
+import { channelUrls, type Network, newestConfigFile, ordererHome } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
-import { withPresentCounters } from './present-counters.ts';
 import { createRestartBlock, openChannelRestart, takesOnlyFiles } from './rest-block.ts';
 import { type LocalCopies, localRisksOf } from './risks.ts';
 import { SignedRestart } from './signed-restart.ts';
-import { findSurvivors, waitForChannels } from './survivors.ts';
+import { findSurvivors, waitForChannels, waitUntilVoting } from './survivors.ts';
 
 /** An orderer reads this file in its folder when it starts. */
 const restartFile = 'restart.block';
@@ -91,7 +101,7 @@ type StoppedNetwork = {
   /** The names of all channels beside the first. */
   readonly further: readonly string[];
   readonly stopped: readonly StoppedChannel[];
-  readonly named: NamedCounters | undefined;
+  readonly named?: NamedCounters | undefined;
 };
 
 export function restartNetwork(
@@ -179,7 +189,7 @@ async function restartChannels(
 async function finishInterrupted(
   survey: Survey,
   further: readonly string[],
-  { lost, ownKeys, cards }: RestartOptions,
+  options: RestartOptions,
   lostKeys: LostKeys | undefined,
 ): Promise<string> {
   const { home, config } = survey;
@@ -196,9 +206,11 @@ async function finishInterrupted(
     if (record.read() !== undefined)
       await record.forgetIfIn(await fetchConfig(accessTo(survey, name).urls));
   }
-  const joining = (cards ? [] : lost).flatMap((id) => readJoining(ordererHome(home, id), id) ?? []);
+  const joining = (options.cards ? [] : options.lost).flatMap(
+    (id) => readJoining(ordererHome(home, id), id) ?? [],
+  );
   const result = 'Ordering continues with the restart block of an interrupted command';
-  return startMembers({ survey, further, stopped: [] }, { lost, ownKeys }, joining, result);
+  return startMembers({ survey, further, stopped: [] }, options, joining, result);
 }
 
 /** As `surveyNetwork`, but under a config that a single survivor may have. */
@@ -224,7 +236,9 @@ function findCopies(
       consenter: id,
       folder: inChannel(ordererHome(home, id)),
     })),
-    recordedConfig: readNewestConfig(home, config.channel),
+    recordedConfig: attempt(() =>
+      channelConfig(nodeCrypto, readFileSync(newestConfigFile(home, config.channel))),
+    ),
   };
 }
 
@@ -250,9 +264,13 @@ function describeLostOrderers(
 
 /** Returns the result, with the steps that are left for other machines. */
 async function appendRestartBlocks(
-  { survey, further, stopped, named }: StoppedNetwork,
-  { lost, counters, ownKeys, cards }: RestartOptions,
+  network: StoppedNetwork,
+  options: RestartOptions,
 ): Promise<string> {
+  const [{ survey, further, stopped, named }, { lost, counters, ownKeys, cards }] = [
+    network,
+    options,
+  ];
   // A restore may have undone changes of the members, or of the fault model.
   await recordMembers(survey);
   const joining: JoiningOrderer[] = [];
@@ -283,16 +301,13 @@ async function appendRestartBlocks(
     blocks.push(name ? `block ${number} of channel "${name}"` : `block ${number}`);
   });
   const result = `Ordering continues with ${blocks.join(', ')}`;
-  return startMembers({ survey, further, stopped }, { lost, ownKeys }, joining, result, steps);
+  return startMembers(network, options, joining, result, steps);
 }
 
 /** What is left when the restart blocks are stored. Returns `result`, with the steps for other machines. */
 async function startMembers(
-  { survey, further, stopped }: Omit<StoppedNetwork, 'named'>,
-  {
-    lost,
-    ownKeys,
-  }: { readonly lost: readonly number[]; readonly ownKeys: RestartOptions['ownKeys'] },
+  { survey, further, stopped }: StoppedNetwork,
+  { lost, ownKeys }: RestartOptions,
   joining: readonly JoiningOrderer[],
   result: string,
   steps: string[] = [],
@@ -321,19 +336,10 @@ async function startMembers(
     return `${result}, which the administrator has signed, after these steps:\n${list}`;
   }
   const problems: string[] = [];
-  for (const { chain } of stopped) problems.push(...(await waitUntilReady(chain)));
+  const fetchState = ({ id, address }: Member) => fetchChannelState(address, id);
+  for (const { chain } of stopped)
+    problems.push(...(await waitUntilVoting(chain.config, chain.members, fetchState)));
   return `${result}, which the administrator has signed. ${problems.join('\n') || 'All orderers are ready.'}`;
-}
-
-/** Returns why some are not ready. Throws a Failure if they are more than may lie. */
-async function waitUntilReady({ config, members }: CommonChain): Promise<string[]> {
-  const wait = ({ id, address }: Member) => waitForState(id, () => fetchChannelState(address, id));
-  const results = await Promise.allSettled(members.map(wait));
-  const failures: Error[] = results.flatMap((each) =>
-    each.status === 'rejected' ? each.reason : [],
-  );
-  if (failures.length > refusalsMax(config, members.length)) throw failures[0];
-  return failures.map(({ message }) => message);
 }
 
 /** Starts the members, and waits until they are ready. Stops those that a restore has taken out of the config. */
@@ -399,7 +405,7 @@ async function handOverAsFile(
   if (signed !== undefined && !haveSameConfig(signed, wanted))
     throw new Failure(
       'failed',
-      'An interrupted command has signed a restart block with other members or counters. Repeat that command first.',
+      'An interrupted command has signed a restart block with other orderers or counters. Repeat that command first.',
     );
   const block = signed ?? wanted;
   await record?.remember(block);

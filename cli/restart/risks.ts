@@ -14,14 +14,17 @@ import type { LocalRisks, RestartPoint } from '../../orderer/restart/operator/pr
 import { describeWriters } from '../channel/writers.ts';
 import { parseOrdererId } from '../terminal/output.ts';
 
+/** Parses the numbers of orderers after an option. */
+export const collectOrderers = (
+  text: string,
+  others: true | readonly number[] | undefined,
+): readonly number[] => [...(Array.isArray(others) ? others : []), parseOrdererId(text)];
+
 export const acceptLossOption = () =>
   new Option(
     '--accept-loss [consenters...]',
     'go on although transactions that these consenters may have answered cannot be kept; without numbers, accept any loss',
-  ).argParser((text: string, others: true | readonly number[] | undefined) => [
-    ...(others === true || others === undefined ? [] : others),
-    parseOrdererId(text),
-  ]);
+  ).argParser(collectOrderers);
 
 export const toAcceptedLosses = (flag: true | readonly number[] = []): AcceptedLosses =>
   flag === true ? 'all' : flag;
@@ -188,8 +191,8 @@ function describeMemberChanges(config: ChannelConfig, later: ChannelConfig): str
       ({ consenters }) => consenters.find((member) => member.id === id)?.identity,
     );
     if (restored === undone) return [];
-    if (restored === undefined) return `Orderer ${id} was added, and is no member now.`;
-    if (undone === undefined) return `Orderer ${id} was removed, and is a member again.`;
+    if (restored === undefined) return `Orderer ${id} was added, and is not in the channel now.`;
+    if (undone === undefined) return `Orderer ${id} was removed, and is in the channel again.`;
     return `Orderer ${id} got a new key, and its earlier one is valid again.`;
   });
 }

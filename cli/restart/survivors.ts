@@ -1,8 +1,11 @@
 /** Finds the orderers that are left for a restart. Any of them may have the newest block. */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { exitCodes, Failure } from '../../base/failure.ts';
+import { exitCodes, Failure, throwFailures } from '../../base/failure.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import type { Member } from '../../orderer/restart/operator/survey-types.ts';
+import { refusalsMax } from '../../orderer/restart/restart-plan.ts';
 import { type Administration, findConsenter } from '../channel/administration.ts';
 import { findAdministrator } from '../channel/config-change.ts';
 import { requestFailure } from '../client/connection.ts';
@@ -144,5 +147,23 @@ const isUnreachable = (error: unknown): boolean =>
   (requestFailure(error) as Failure).exitCode === exitCodes.unreachable;
 
 function describeSilent(member: ConsenterEntry, [url]: readonly string[]): string {
-  return `Orderer ${member.id} does not respond as a member${url ? ` at ${url}` : ''}.`;
+  return `Orderer ${member.id} does not respond with its key${url ? ` at ${url}` : ''}.`;
+}
+
+/** Returns why some of these orderers do not vote after the restart block. Throws a Failure if they are more than may lie. */
+export async function waitUntilVoting(
+  config: ChannelConfig,
+  members: readonly Member[],
+  fetchState: (member: Member) => Promise<OrdererState>,
+): Promise<string[]> {
+  const waits = members.map((member) => waitForState(member.id, () => fetchState(member)));
+  const failures: Error[] = (await Promise.allSettled(waits)).flatMap((each) =>
+    each.status === 'rejected' ? each.reason : [],
+  );
+  if (failures.length > refusalsMax(config, members.length))
+    throwFailures([
+      ...failures,
+      new Error('The restart block is stored, but too few orderers vote.'),
+    ]);
+  return failures.map(({ message }) => message);
 }

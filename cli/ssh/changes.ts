@@ -8,8 +8,12 @@ import { isSamePlace } from '../../ledger/config/addresses.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
-import { type Administration, findConsenter, type Survey } from '../channel/administration.ts';
-import { fetchConfig } from '../channel/config-change.ts';
+import {
+  type Administration,
+  fetchConfig,
+  findConsenter,
+  type Survey,
+} from '../channel/administration.ts';
 import { isHybrid } from '../channel/counters.ts';
 import { fetchConfigs, readChannelFile } from '../channel/network-channels.ts';
 import { writeDurably } from '../machine/durable-files.ts';
@@ -37,14 +41,12 @@ import {
   transportPort,
 } from '../network/home.ts';
 import { findSettings } from '../network/orderer-settings.ts';
-import { fetchNetworkState } from '../network/orderers.ts';
 import type { Survivor } from '../restart/rest-block.ts';
 import { type RestartOptions, restartNetwork, withCounters } from '../restart/rest-network.ts';
 import { findSurvivors, waitForChannels } from '../restart/survivors.ts';
-import { waitForState } from '../supervisor/orderer-state.ts';
 import { ask, findHost, onEach } from './connection.ts';
-import { chainOf, copySharedFiles, requireMachines, requireOwnMachines } from './machines.ts';
-import { adviseAbout, fetchCard, installAt } from './new-orderer.ts';
+import { copySharedFiles, requireMachines, requireOwnMachines } from './machines.ts';
+import { fetchCard, installAt, waitAt } from './new-orderer.ts';
 import { publicKeyIn } from './requests.ts';
 
 /** A move is a replacement on another machine, because no key leaves its machine. */
@@ -70,9 +72,7 @@ export async function joinBySsh(
   const present = config.consenters.find((each) => isSamePlace(each.addresses, addresses));
   const id = unfinished?.member.id ?? replacedId ?? present?.id ?? findFreeId(survey);
   if (kind !== 'replace' && unfinished === undefined && present?.id === id) {
-    await waitForState(id, () => fetchNetworkState(home, id, addresses.api), {
-      advice: adviseAbout(id, destination),
-    });
+    await waitAt(home, id, destination, addresses.api);
     return `Orderer ${id} is at ${addresses.api} already, and ready.`;
   }
   const configs = await fetchConfigs(survey);
@@ -84,7 +84,7 @@ export async function joinBySsh(
   }
   const earlierKey = unfinished?.member.identity;
   const request = { id, addresses, provider, hasCounter: configs.some(isHybrid), earlierKey };
-  const orderer = await fetchCard(destination, chainOf(home), request);
+  const orderer = await fetchCard(destination, home, request);
   const { ordererKey: key, counter } = orderer.card;
   if (
     key !== earlierKey &&
@@ -122,17 +122,16 @@ export function rekeyBySsh(
   destination: string,
   withoutProof = false,
 ): Promise<string> {
-  const chain = chainOf(survey.home);
   return rekeyOrderer(survey, id, {
     withoutProof,
     machine: {
       createNextKey: async () =>
         publicKeyIn(
-          await ask(destination, chain, { kind: 'create-next-key', id }),
+          await ask(destination, survey.home, { kind: 'create-next-key', id }),
           destination,
           'ed25519',
         ),
-      useNextKey: () => ask(destination, chain, { kind: 'use-next-key', id }),
+      useNextKey: () => ask(destination, survey.home, { kind: 'use-next-key', id }),
     },
   });
 }
@@ -161,7 +160,7 @@ export async function restartBySsh(
     const earlier = findJoining(id);
     const earlierKey = earlier?.command === 'restart' ? earlier.member.identity : undefined;
     const request = { id, addresses, provider, hasCounter: configs.some(isHybrid), earlierKey };
-    const orderer = await fetchCard(destination, chainOf(home), request);
+    const orderer = await fetchCard(destination, home, request);
     return { ...orderer, typed, isEarlier: orderer.card.ordererKey === earlierKey };
   });
   requireOwnMachines(orderers);
@@ -194,10 +193,7 @@ export async function restartBySsh(
   });
   for (const { id, destination, card } of orderers) {
     await retirePredecessor(home, id, { destination, key: card.ordererKey });
-    // The restart block lists it, although it says otherwise until it has copied the chain.
-    await waitForState(id, () => fetchNetworkState(home, id, card.addresses.api, false), {
-      advice: adviseAbout(id, destination),
-    });
+    await waitAt(home, id, destination, card.addresses.api);
   }
   joining.forEach(endJoining);
   for (const id of lost) await rm(markOf(id));
@@ -269,11 +265,11 @@ async function announce(
   others: readonly number[],
 ): Promise<void> {
   if (hasNewAddress === false) return;
-  const [{ ssh }, chain] = [openNetwork(home), chainOf(home)];
+  const { ssh } = openNetwork(home);
   const request = { kind: 'address', orderer: member.id, addresses } as const;
   await onEach(
     others.flatMap((id) => ssh?.[id] ?? []),
-    (each) => ask(each, chain, request),
+    (each) => ask(each, home, request),
   ).catch(({ message }: Error) =>
     console.error(
       `${message}\nIf the orderer.json there has addresses of other orderers, run there: verbatim network address ${member.id} ${addressFlags(addresses)}`,
@@ -292,7 +288,7 @@ async function retirePredecessor(
 ): Promise<void> {
   const earlier = openNetwork(home).ssh?.[id];
   if (earlier !== undefined && earlier !== successor?.destination) {
-    const note = await ask(earlier, chainOf(home), {
+    const note = await ask(earlier, home, {
       kind: 'retire',
       id,
       keptKey: successor?.key,

@@ -4,7 +4,7 @@ import { isatty } from 'node:tty';
 import { Failure, throwFailures } from '../../base/failure.ts';
 import { version } from '../../base/version.ts';
 import { requireHosts } from '../machine/addresses.ts';
-import { type Answer, type Message, parseAnswer, type Request } from './requests.ts';
+import { type Answer, chainOf, type Message, parseAnswer, type Request } from './requests.ts';
 
 const outputBytesMax = 64 << 10;
 const quotedCharactersMax = 1_000;
@@ -104,8 +104,8 @@ export async function findHost(destination: string): Promise<string> {
 }
 
 /** Throws a Failure that names the machine and the cause. */
-export async function ask(destination: string, chain: string, request: Request): Promise<Answer> {
-  const message: Message = { ...request, version, chain };
+export async function ask(destination: string, home: string, request: Request): Promise<Answer> {
+  const message: Message = { ...request, version, chain: chainOf(home) };
   const options = [...sshOptions, ...(mayPrompt() ? [] : ['-o', 'BatchMode=yes'])];
   const outcome = await runSsh(destination, options, JSON.stringify(message));
   const answer = outcome.code === 0 ? parseAnswer(outcome.stdout) : undefined;

@@ -15,7 +15,6 @@ import {
   installOrderer,
   listenAddress,
   newOrdererFolder,
-  nextKeyFile,
   ownSettings,
   provideCard,
   tlsFiles,
@@ -43,15 +42,15 @@ import { listOrdererFolders, unitFolder, unitHome, unitOrdererOf } from '../mach
 import { type Addresses, setAddresses } from '../members/addresses.ts';
 import { keepOldFolder, requireRenamable } from '../members/procedure.ts';
 import { findOwnCard } from '../network/card-file.ts';
-import { ordererKeyFile } from '../network/create-network.ts';
+import { nextKeyFile, ordererKeyFile } from '../network/create-network.ts';
 import { ownCardFile } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
 import { waitOut } from '../terminal/progress.ts';
-import { chainOf } from './machines.ts';
 import {
   type Answer,
   type CardRequest,
   cardIn,
+  chainOf,
   type InstallRequest,
   type Message,
   type SharedFiles,

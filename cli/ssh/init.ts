@@ -24,17 +24,15 @@ import {
   writeJson,
   writeNetwork,
 } from '../network/orderer-settings.ts';
-import { fetchChannelState } from '../network/orderers.ts';
-import { waitForState } from '../supervisor/orderer-state.ts';
 import { onEach } from './connection.ts';
-import { chainOf, requireOwnMachines } from './machines.ts';
+import { requireOwnMachines } from './machines.ts';
 import {
-  adviseAbout,
   createNetworkAuthority,
   fetchCard,
   installAt,
   type NewOrderer,
   tlsSettings,
+  waitAt,
 } from './new-orderer.ts';
 
 type Options = NetworkOptions & { readonly hosts: readonly string[] };
@@ -63,9 +61,7 @@ export function initBySsh(
     });
     const network = openNetwork(home);
     for (const id of network.orderers)
-      await waitForState(id, () => fetchChannelState(apiUrl(network, id), id), {
-        advice: adviseAbout(id, destinations[id - 1]!),
-      });
+      await waitAt(home, id, destinations[id - 1]!, apiUrl(network, id));
     return network;
   });
 }
@@ -103,7 +99,7 @@ async function createNetwork(
   const { hosts, basePort, durability, provider = 'tcp', access = 'clients' } = options;
   requireChannelName(options.channel);
   const orderers = await onEach(hosts, (host, index) =>
-    fetchCard(destinations[index]!, '', {
+    fetchCard(destinations[index]!, home, {
       id: index + 1,
       addresses: {
         api: `https://${host}:${basePort}`,
@@ -154,7 +150,7 @@ function findUninstalled({ home, orderers, ssh, faultModel }: Network): Promise<
   return onEach(
     joining.filter(({ command }) => command === 'init'),
     ({ member: { id, addresses, identity } }) =>
-      fetchCard(ssh![id]!, chainOf(home), {
+      fetchCard(ssh![id]!, home, {
         id,
         addresses: addresses!,
         hasCounter: faultModel === 'hybrid',

@@ -3,23 +3,18 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
-import { toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
-import type { Administration } from '../channel/administration.ts';
-import { fetchConfig } from '../channel/config-change.ts';
+import { type Administration, fetchConfig } from '../channel/administration.ts';
 import { addressesAt } from '../consortium/install.ts';
 import { withLock } from '../machine/processes.ts';
 import { recordMachine } from '../members/addresses.ts';
 import { readClients } from '../network/clients.ts';
-import { clientsFile, openNetwork, readOwnChain } from '../network/home.ts';
+import { clientsFile, openNetwork } from '../network/home.ts';
 import { ask, findHost, onEach } from './connection.ts';
 import { cardIn, type SharedFiles, sharedNames } from './requests.ts';
-
-/** Each request names the chain, so that a mistyped host cannot change an orderer of another network. */
-export const chainOf = (home: string): string => toHex(readOwnChain(home).genesis.hash);
 
 /** Throws a Failure if the orderers would reject the list of clients. */
 export function readSharedFiles(home: string): SharedFiles {
@@ -44,10 +39,10 @@ export function copySharedFiles(home: string, named?: readonly string[]): Promis
   // Without the lock, an older list could arrive after a newer one.
   return withLock(`clients ${clientsFile(home)}`, async () => {
     const { orderers, ssh } = openNetwork(home);
-    const [chain, files] = [chainOf(home), readSharedFiles(home)];
+    const files = readSharedFiles(home);
     const destinations = named ?? orderers.flatMap((id) => ssh?.[id] ?? []);
     try {
-      await onEach(destinations, (each) => ask(each, chain, { kind: 'files', files }));
+      await onEach(destinations, (each) => ask(each, home, { kind: 'files', files }));
       if (named === undefined) requireMachines(home, orderers);
     } catch (error) {
       if (error instanceof Failure)
@@ -78,17 +73,16 @@ export async function attachMachines(
   destinations: readonly string[],
 ): Promise<string> {
   const { ssh = {} } = openNetwork(home);
-  const chain = chainOf(home);
   // Known machines need no proof, so that they can be started while no orderer runs.
   const unknown = destinations.filter((each) => !Object.values(ssh).includes(each));
   if (unknown.length > 0) {
     const config = await fetchConfig(urls);
-    const found = await onEach(unknown, (each) => identify(each, chain, config));
+    const found = await onEach(unknown, (each) => identify(each, home, config));
     requireOwnMachines(found);
     for (const { id, destination } of found) await recordMachine(home, id, destination);
   }
   const files = readSharedFiles(home);
-  await onEach(destinations, (each) => ask(each, chain, { kind: 'start', files }));
+  await onEach(destinations, (each) => ask(each, home, { kind: 'start', files }));
   return Object.entries(openNetwork(home).ssh ?? {})
     .filter(([, destination]) => destinations.includes(destination))
     .map(([id, destination]) => `Orderer ${id} runs on ${destination}.`)
@@ -96,11 +90,11 @@ export async function attachMachines(
 }
 
 /** The machine proves which orderer it has, by signing a card with a name that is new. */
-async function identify(destination: string, chain: string, { consenters }: ChannelConfig) {
+async function identify(destination: string, home: string, { consenters }: ChannelConfig) {
   const name = `n${randomBytes(15).toString('hex')}`;
   const addresses = addressesAt(await findHost(destination));
   const card = cardIn(
-    await ask(destination, chain, { kind: 'identify', name, addresses }),
+    await ask(destination, home, { kind: 'identify', name, addresses }),
     destination,
   );
   const id = consenters.find(

@@ -14,10 +14,10 @@ import { writeDurably, writeSecret } from '../machine/durable-files.ts';
 import { unitName } from '../machine/unit.ts';
 import { caFile, openNetwork, readGenesisFile } from '../network/home.ts';
 import { type PerConsenter, readSettings } from '../network/orderer-settings.ts';
-import { fetchChannelState } from '../network/orderers.ts';
-import { waitForState } from '../supervisor/orderer-state.ts';
+import { fetchNetworkState } from '../network/orderers.ts';
+import { type Goal, waitForState } from '../supervisor/orderer-state.ts';
 import { ask } from './connection.ts';
-import { chainOf, readSharedFiles } from './machines.ts';
+import { readSharedFiles } from './machines.ts';
 import { type CardRequest, cardIn, publicKeyIn } from './requests.ts';
 
 export type NewOrderer = {
@@ -31,14 +31,14 @@ export type NewOrderer = {
 /** A machine chooses only its keys. The rest of its card must be as requested. */
 export async function fetchCard(
   destination: string,
-  chain: string,
+  home: string,
   request: Omit<CardRequest, 'kind'>,
 ): Promise<NewOrderer> {
   const { id, addresses, hasCounter } = request;
   const fault = addressesError(addresses);
   if (fault !== undefined) throw new Failure('usage', `Orderer ${id} cannot be created: ${fault}.`);
   const beginMs = Date.now();
-  const answer = await ask(destination, chain, { kind: 'card', ...request });
+  const answer = await ask(destination, home, { kind: 'card', ...request });
   const card = cardIn(answer, destination);
   const isAsRequested =
     isSamePlace(card.addresses, addresses) &&
@@ -52,7 +52,7 @@ export async function fetchCard(
       'configuration',
       `The clock of ${destination} differs from this machine's by more than ${clockAheadMsMax / 1000} s: it shows ${new Date(timeMs).toISOString()}. Set both clocks, such as with NTP.`,
     );
-  return { id, destination, card, tlsKey: publicKeyIn(answer, destination, 'ec') };
+  return { id, destination, card, tlsKey: publicKeyIn(answer, destination, 'p256') };
 }
 
 /** Installs the orderer with the settings of its model in `home`, and waits until it responds. */
@@ -68,7 +68,7 @@ export async function installAt(
   const select = (all: PerConsenter = {}): PerConsenter =>
     Object.fromEntries(Object.entries(all).filter(([each]) => ids.includes(Number(each))));
   const url = card.addresses.api;
-  await ask(destination, chainOf(home), {
+  await ask(destination, home, {
     kind: 'install',
     card: Buffer.from(card.bytes).toString('base64'),
     genesis: Buffer.from(readGenesisFile(home)).toString('base64'),
@@ -83,16 +83,20 @@ export async function installAt(
       others.flatMap((each) => (each.addresses ? [[each.id, each.addresses.api]] : [])),
     ),
   });
-  await waitForState(id, () => fetchChannelState(url, id), {
+  await waitAt(home, id, destination, url, {
     name: `responding at ${url}`,
     isReached: ({ state, isOpening }) => state !== 'unreachable' && !isOpening,
-    advice: adviseAbout(id, destination),
   });
   console.error(`Orderer ${id} runs on ${destination}.`);
 }
 
-export const adviseAbout = (id: number, destination: string): string =>
-  `Check the firewall of ${destination}, and \`journalctl --unit ${unitName(id)}\` there. Then run the same command again.`;
+/** Waits until the orderer on this machine is ready in all channels, or has reached another goal. */
+export const waitAt = (home: string, id: number, destination: string, url: string, goal?: Goal) =>
+  // The config lists it, although it may say otherwise until it has copied the chain.
+  waitForState(id, () => fetchNetworkState(home, id, url, false), {
+    ...goal,
+    advice: `Check the firewall of ${destination}, and \`journalctl --unit ${unitName(id)}\` there. Then run the same command again.`,
+  });
 
 export const tlsSettings = { ...tlsFiles('..'), caFile: caFile('..') };
 

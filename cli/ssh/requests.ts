@@ -1,13 +1,16 @@
 /** What the administrator's commands ask `verbatim host` on another machine, and what it answers. No private key is in either. */
 
-import { createPublicKey } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
+import { toHex } from '../../base/text.ts';
 import type { Addresses } from '../../ledger/config/addresses.ts';
 import { type Card, parseCard } from '../../ledger/consortium/card.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
+import { canonicalPem } from '../../ledger/public-key.ts';
 import type { Addresses as TypedAddresses } from '../members/addresses.ts';
-import type { Provider } from '../network/home.ts';
+import { genesisFile, type Provider, readOwnChain } from '../network/home.ts';
 import type { OrdererSettings, PerConsenter } from '../network/orderer-settings.ts';
 
 /** The files that all orderers have beside block 0, and that change. */
@@ -53,6 +56,10 @@ export type Request =
 /** `chain`: the hash of block 0 in hex, or empty before there is one. */
 export type Message = Request & { readonly version: string; readonly chain: string };
 
+/** Each request names the chain, so that a mistyped host cannot change an orderer of another network. */
+export const chainOf = (home: string): string =>
+  existsSync(genesisFile(home)) ? toHex(readOwnChain(home).genesis.hash) : '';
+
 const answerFields = ['card', 'publicKey', 'time', 'error'] as const;
 export type Answer = Readonly<Partial<Record<(typeof answerFields)[number], string>>>;
 
@@ -81,10 +88,8 @@ export function cardIn({ card = '' }: Answer, destination: string): Card {
 export function publicKeyIn(
   { publicKey = '' }: Answer,
   destination: string,
-  type: 'ec' | 'ed25519',
+  algorithm: Signer['algorithm'],
 ): string {
-  const key = attempt(() => createPublicKey(publicKey));
-  if (key?.asymmetricKeyType === type)
-    return key.export({ format: 'pem', type: 'spki' }).toString();
+  if (nodeCrypto.publicKey(publicKey)?.algorithm === algorithm) return canonicalPem(publicKey);
   throw new Failure('unverified', `${destination} sent an invalid public key.`);
 }

@@ -45,7 +45,7 @@ export type SupervisedNetwork = Omit<NetworkBase, 'channel'> & {
   readonly hasMovablePorts: boolean;
   /** If defined, a quorum of ready orderers is enough after this time. */
   readonly allReadyTimeoutMs?: number;
-  readonly counters?: SupervisedCounters;
+  readonly counters: SupervisedCounters;
   /** Has the pid file and the log. */
   folder(id: number): string;
   ports(basePort: number, id: number): readonly number[];
@@ -155,8 +155,7 @@ export class Supervisor {
     // After SIGTERM, an orderer would keep serving for `drainSeconds`.
     const stop = (id: number) => stopProcess(pidFileIn(this.folder(id)), stopTimeoutMs, 'SIGINT');
     const wereKilled = await Promise.all(ids.map(stop));
-    const { counters } = this.network;
-    if (counters) await Promise.all(ids.map((id) => stopCounter(counters.folder(id))));
+    await Promise.all(ids.map((id) => stopCounter(this.network.counters.folder(id))));
     return ids.filter((_, index) => wereKilled[index]);
   }
 
@@ -186,9 +185,8 @@ export class Supervisor {
       if (network.hosts !== undefined || needsOtherPorts)
         return { started, startedCounters, failures };
       for (const id of ids.filter((id) => !failures.has(id))) {
-        const folder = network.counters?.folder(id);
         try {
-          if (folder && launchCounter(folder, id, options.detached ?? true))
+          if (launchCounter(network.counters.folder(id), id, options.detached ?? true))
             startedCounters.push(id);
         } catch (error) {
           failures.set(id, error as Failure);
@@ -278,9 +276,7 @@ export class Supervisor {
     // An orderer on this machine listens soon after its launch.
     if (hosts === undefined) {
       const stopped =
-        state.lacksCounter &&
-        counters &&
-        describeStoppedCounter(counters.folder(id), id, counters.lostAdvice);
+        state.lacksCounter && describeStoppedCounter(counters.folder(id), id, counters.lostAdvice);
       const loading = state.state === 'unreachable' ? findLoadingTask(this.pid(id)) : [];
       const tasks = [...(state.tasks ?? []), ...loading];
       return { ...state, tasks, deadEnd: stopped || state.deadEnd };

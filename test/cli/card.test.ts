@@ -1,5 +1,7 @@
 /** Cards, and the installation of their orderers. No orderer is started. */
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+
+import { X509Certificate } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { foundNetwork } from '../../cli/consortium/changes.ts';
@@ -9,15 +11,18 @@ import {
   newOrdererFolder,
   ownSettings,
   provideCard,
+  tlsFiles,
 } from '../../cli/consortium/install.ts';
+import { provideCertificate } from '../../cli/consortium/own-orderer.ts';
 import { readFolderConfig } from '../../cli/machine/orderer-folder.ts';
 import { parseCardText, readPublicKeyFile } from '../../cli/network/card-file.ts';
 import { createGenesisBlock } from '../../cli/network/create-network.ts';
+import { caFile } from '../../cli/network/home.ts';
 import { type Card, consenterOf } from '../../ledger/consortium/card.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { canonicalPem } from '../../ledger/public-key.ts';
-import { verbatim } from '../networks/command-line.ts';
+import { preloading, verbatim } from '../networks/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { parties } from './consortium/proposed-chain.ts';
 
@@ -93,3 +98,42 @@ t.test('installation: a key gets one folder, for one number and one chain', asyn
   await installOrderer(home, { ...installation, card: next });
   t.ok(existsSync(join(`${folder}.old`, 'mark')), 'a replaced folder is kept');
 });
+
+t.test('card: is not made on a machine that cannot load the addon', async (t) => {
+  const home = join(await makeTempFolder(t), 'home');
+  const withoutAddon = preloading(`const { dlopen } = process;
+    process.dlopen = (...args) => {
+      if (args[1].endsWith('rdma.node')) throw new Error('GLIBC_2.34 not found');
+      dlopen(...args);
+    };`);
+  t.match(
+    await verbatim(['card', 'alpha', '--host', 'a.example'], {
+      VERBATIM_HOME: home,
+      ...withoutAddon,
+    }),
+    {
+      code: 3,
+      stderr: /addon does not load: GLIBC_2.34 not found/,
+    },
+  );
+  t.notOk(existsSync(home));
+});
+
+t.test(
+  'installation: replaces certificates that were made while the clock was ahead',
+  async (t) => {
+    const home = await makeTempFolder(t);
+    const card = await provideCard(home, content);
+    const nowMs = Date.now();
+    const clock = t.intercept(Date, 'now', { value: () => nowMs + 3_600_000 });
+    await provideCertificate(home, card, card.addresses.api);
+    clock.restore();
+    t.capture(console, 'error');
+    await provideCertificate(home, card, card.addresses.api);
+    const [ca, own] = [caFile(home), tlsFiles(home).certificateFile].map(
+      (file) => new X509Certificate(readFileSync(file)),
+    );
+    t.ok([ca!, own!].every(({ validFrom }) => Date.parse(validFrom) < nowMs));
+    t.ok(own!.verify(ca!.publicKey));
+  },
+);

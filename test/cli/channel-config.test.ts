@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import t, { type Test } from 'tap';
 import { toHex } from '../../base/text.ts';
-import { fetchConfig } from '../../cli/channel/config-change.ts';
+import { fetchConfig } from '../../cli/channel/administration.ts';
 import { channelUrl, genesisFile } from '../../cli/network/home.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';

@@ -2,8 +2,8 @@
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
 import type { ParticipationClient } from '../../cli/fabric/participation.ts';
+import { openSurveyor } from '../../cli/fabric/restart.ts';
 import { collectSignatures, type SigningOptions } from '../../cli/fabric/restart-block.ts';
-import { openSurveyor } from '../../cli/fabric/restart-line.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import type { CommonChain } from '../../orderer/restart/operator/common-chain.ts';
 import { ModelChain, members } from '../support/model-chain.ts';

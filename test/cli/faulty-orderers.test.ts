@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import type { ProblemJson } from '../../api/formats/json-types.ts';
-import { fetchConfig } from '../../cli/channel/config-change.ts';
+import { fetchConfig } from '../../cli/channel/administration.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
 import { findRoot } from '../../cli/client/chain-survey.ts';
 import { requestFailure } from '../../cli/client/connection.ts';

@@ -1,8 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
 import { initNetwork } from '../../cli/network/create-network.ts';
 import { networkFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
-import { readSettings, settingsFile } from '../../cli/network/orderer-settings.ts';
+import {
+  readSettings,
+  readSettingsFile,
+  settingsFile,
+} from '../../cli/network/orderer-settings.ts';
 import {
   assignToThisMachine,
   findOtherMachine,
@@ -56,4 +61,20 @@ t.test('network up: finds addresses of other machines in the settings', async (t
   writeFileSync(settingsFile(ordererHome(home, 1)), JSON.stringify(changed));
   const found = await Promise.all([1, 2, 3, 4].map((id) => findOtherMachine(network, id)));
   t.strictSame(found, [undefined, '203.0.113.2:7001', undefined, undefined]);
+});
+
+t.test('network init: verbs gets the fallback of another interface, or a warning', async (t) => {
+  const folder = await makeTempFolder(t);
+  const hostsIn = (subnet: number) => [1, 2, 3, 4].map((id) => `10.0.${subnet}.${id}`);
+  const init = (name: string, ...args: string[]) =>
+    verbatim(['network', 'init', '--provider', 'verbs', '--hosts', ...hostsIn(0), ...args], {
+      VERBATIM_HOME: join(folder, name),
+    });
+  t.match(await init('own', '--fallback', ...hostsIn(1)), { code: 0, stderr: /^$/ });
+  t.match(readSettingsFile(join(folder, 'own/orderer1/orderer.json')).transport, {
+    addresses: { 2: '10.0.0.2:7001' },
+    fallback: { 2: '10.0.1.2:7001' },
+  });
+  t.match(await init('shared'), { code: 0, stderr: /10.0.0.1, .*one broken cable.*--fallback/ });
+  t.match(await init('few', '--fallback', '10.0.1.1'), { code: 2, stderr: /same number/ });
 });

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { withPresentCounters } from '../../cli/restart/present-counters.ts';
+import { withPresentCounters } from '../../cli/channel/counters.ts';
 import { changeState } from '../simulation/restart-lies.ts';
 import { startChannel } from '../simulation/restart-scenario.ts';
 

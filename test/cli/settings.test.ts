@@ -51,7 +51,7 @@ t.test('network settings: each change that cannot be undone is named', async (t)
 t.test(
   'network settings: only a person at a terminal is asked before a final change',
   async (t) => {
-    const module = new URL('../../cli/channel/final-changes.js', import.meta.url);
+    const module = new URL('../../cli/channel/consequences.js', import.meta.url);
     const confirm = (isTTY: boolean, input: string, isConfirmed = false) => {
       const program = `process.stdin.isTTY = process.stdout.isTTY = ${isTTY};
       const { confirmFinalChanges } = await import('${module}');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import t, { type Test } from 'tap';
 import { toHex } from '../../base/text.ts';
-import { fetchConfig } from '../../cli/channel/config-change.ts';
+import { fetchConfig } from '../../cli/channel/administration.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
 import { fetchNetworkStatus } from '../../cli/client/orderer-states.ts';
 import {

@@ -143,3 +143,13 @@ t.test('start: many orderers on few cores get more time', async (t) => {
   t.equal(readyTimeoutMs(31, 16), 60_000);
   t.equal(readyTimeoutMs(31, 2), 240_000);
 });
+
+t.test(
+  'wait: does not advise to run the command again if the channel needs a chain restart',
+  async (t) => {
+    const isReached = watchState(1, { timeoutMs: 0, advice: 'Run it again.' });
+    t.throws(() => isReached({ state: 'recovering', why: '', needsRestart: true }), {
+      message: /^(?!.*Run it again).*needs a chain restart/,
+    });
+  },
+);

@@ -1,12 +1,19 @@
 /** An owner's network with two channels becomes a consortium under load, and its members then change it. */
 
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Test } from 'tap';
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';
+import { orderUpdate } from '../../cli/channel/config-change.ts';
+import { useCredentials } from '../../cli/client/credentials.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
+import { checkProposal } from '../../cli/consortium/apply.ts';
+import { readProposal } from '../../cli/consortium/proposal-file.ts';
 import { provideKey } from '../../cli/machine/durable-files.ts';
+import { listOrdererFolders } from '../../cli/machine/unit.ts';
+import { credentialsOfToken } from '../../cli/network/clients.ts';
 import {
   apiUrl,
   caFile,
@@ -19,6 +26,7 @@ import {
 } from '../../cli/network/home.ts';
 import { Client } from '../../client/client.ts';
 import { createFetch } from '../../client/credentials.ts';
+import { globalFetch, setDefaultFetch } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
@@ -27,14 +35,25 @@ import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { isCertified } from '../networks/client-load.ts';
-import { commandsIn, createServers, type Server } from '../networks/consortium.ts';
+import { verbatim } from '../networks/command-line.ts';
+import { commandsIn, createServers, type Server, untilReady } from '../networks/consortium.ts';
 import { kill, reservePlace } from '../networks/network.ts';
 
 const { home, basePort } = await reservePlace(t);
 const founder = { ...commandsIn(home), key: keyFile(home, 'admin') };
 process.env['VERBATIM_BASE_PORT'] = String(basePort);
-await founder.require(['network', 'init', '--provider', 'tcp']);
 await founder.require(['network', 'up']);
+await t.test(
+  'network publish: names the commands that give the network of `npm start` addresses',
+  async (t) => {
+    t.match(await founder.run(['network', 'publish']), {
+      code: 3,
+      stderr: /network down.*network up --provider tcp/,
+    });
+    await founder.require(['network', 'down']);
+    await founder.require(['network', 'up', '--provider', 'tcp']);
+  },
+);
 await founder.require(['network', 'channels', 'add', 'old']);
 
 const { folder, addServer, agree } = await createServers(t);
@@ -55,6 +74,69 @@ async function makeKeyFiles(name: string) {
   const [secret, published] = [join(folder, `${name}.pem`), join(folder, `${name}.pub`)];
   writeFileSync(published, (await provideKey(secret)).publicKeyPem);
   return { secret, published };
+}
+
+/** The conversion takes effect only in the channel `old`, and two orderers then lose their votes in both channels. */
+async function restartHalfConverted(t: Test, file: string): Promise<void> {
+  process.env['VERBATIM_HOME'] = gamma.home;
+  useCredentials();
+  await orderUpdate((await checkProposal(readProposal([file]))).changes[0]!);
+  delete process.env['VERBATIM_HOME'];
+  setDefaultFetch(globalFetch);
+  t.match(await alpha.run(['rekey']), { code: 7, stderr: /consortium propose members/ });
+  const anchors = ['main', 'old'].map((name) => join(folder, `${name}.anchor`));
+  for (const [index, flags] of [[], ['--channel', 'old']].entries())
+    writeFileSync(anchors[index]!, await alpha.require(['get', 'anchor', ...flags]));
+  const token = await founder.require([
+    'network',
+    'clients',
+    'add',
+    'owner',
+    '--role',
+    'operator',
+    '--key-token',
+  ]);
+  const { commonName } = credentialsOfToken(token.trim());
+  for (const server of servers)
+    await server.require([
+      'network',
+      'clients',
+      'add',
+      'owner',
+      '--role',
+      'operator',
+      '--common-name',
+      commonName!,
+    ]);
+
+  for (const server of [gamma, delta]) await server.kill();
+  for (const server of [gamma, delta]) {
+    for (const journal of ['journal', 'channels/old/journal'])
+      rmSync(join(listOrdererFolders(server.home)[0]!, journal), { recursive: true });
+    await server.require(['join']);
+  }
+  const restart = join(folder, 'restart');
+  const proposed = await alpha.run(['propose', 'restart']);
+  t.match(proposed, { code: 0, stderr: /main is left to the owner.*chain restart of old,/s });
+  writeFileSync(restart, proposed.stdout);
+  for (
+    let turn = 0;
+    !/is ready/.test(await servers[turn % 4]!.require(['restart', restart, '--yes']));
+  )
+    turn++;
+  const anchorFlags = anchors.flatMap((each) => ['--anchor', each]);
+  for (const server of three) await server.require(['approve', restart, '--yes', ...anchorFlags]);
+  for (const server of servers) await server.require(['apply', restart]);
+  const owner = {
+    VERBATIM_HOME: home,
+    VERBATIM_API: servers.map(({ url }) => url).join(),
+    VERBATIM_TOKEN: token.trim(),
+  };
+  t.match(await verbatim(['network', 'restart'], owner), {
+    code: 0,
+    stderr: /"old" is a consortium/,
+  });
+  await untilReady(alpha, 4);
 }
 
 t.test(
@@ -89,7 +171,13 @@ t.test(
       const file = await agree(['members', ...servers.map(({ card }) => card)], servers);
       t.match(await gamma.run(['apply', file]), { code: 7, stderr: /administrator must still/ });
       await founder.require(['approve', file, '--yes']);
-      t.match(await gamma.require(['apply', file]), /ClientMSP.*3 of 4 members decide.*in force/s);
+      await restartHalfConverted(t, file);
+      // The chain restart has outdated the rest of that proposal.
+      const rest = await agree(
+        ['members', ...servers.map(({ card }) => card)],
+        [...servers, founder],
+      );
+      t.match(await gamma.require(['apply', rest]), /ClientMSP.*3 of 4 members decide.*in force/s);
     };
     await Promise.all([
       load(),

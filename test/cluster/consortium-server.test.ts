@@ -1,8 +1,12 @@
 /** The commands on the server of a member, without systemd and with two channels. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
+import { provideKey } from '../../cli/machine/durable-files.ts';
 import { listOrdererFolders } from '../../cli/machine/unit.ts';
+import { readSettingsFile, settingsFile, writeJson } from '../../cli/network/orderer-settings.ts';
+import { verbatim, withClockOff } from '../networks/command-line.ts';
 import { foundConsortium, type Server, untilReady } from '../networks/consortium.ts';
 
 const { folder, servers, founding, addServer, agree } = await foundConsortium(t);
@@ -69,10 +73,76 @@ t.test('move: a new machine replaces a lost one in all channels, from an old anc
   rmSync(next.home, { recursive: true });
   const move = ['move', 'beta', ...addressOf(next), '--anchor', anchor, '--key'];
   t.match(await next.run([...move, delta.key]), { code: 7, stderr: /not .*member beta/ });
-  await next.require([...move, beta.key]);
+  t.match(await next.run([...move, beta.key]), { code: 0, stderr: /new trust anchor/ });
   t.match(await next.require([...move, beta.key]), /is ready/, 'it can be repeated');
   await untilReady(alpha, 4);
   await delta.require(['stop']);
   t.match(await submitToTrade(next), /block/, 'its vote counts');
   t.match(await delta.require(['join']), /of delta runs/);
+});
+
+t.test('propose: refuses a card that could not join, before anyone approves', async (t) => {
+  const [key, published] = [join(folder, 'zeta.pem'), join(folder, 'zeta.pub')];
+  writeFileSync(published, (await provideKey(key)).publicKeyPem);
+  // Beta has moved, so its old server has the key of a former orderer.
+  const makeCard = (...args: string[]) =>
+    beta.run(['card', 'zeta', '--member', published, ...args]);
+  t.match(await makeCard(...addressOf(beta)), { stderr: /only for that orderer.*--new-orderer/ });
+  t.match(await alpha.run(['propose', 'add', beta.card]), {
+    code: 7,
+    stderr: /former orderer 2.*--new-orderer/,
+  });
+
+  const other = join(folder, 'other-network');
+  writeFileSync(
+    other,
+    await alpha.require(['propose', 'network', ...servers.map(({ card }) => card)]),
+  );
+  t.match(await beta.run(['approve', other, '--yes', '--key', key]), {
+    code: 7,
+    stderr: /another number or chain.*--new-orderer/,
+  });
+
+  await makeCard('--host', 'z.example', '--new-orderer');
+  t.match(await alpha.run(['propose', 'add', beta.card]), {
+    code: 7,
+    stderr: /z.example.*loopback/,
+  });
+  await makeCard(...addressOf(alpha));
+  t.match(await alpha.run(['propose', 'network', ...servers.map(({ card }) => card)]), {
+    code: 7,
+    stderr: /same address/,
+  });
+  await makeCard(...addressOf(beta));
+});
+
+t.test('join: changes no config while the new orderer could not vote', async (t) => {
+  const zeta = { ...beta, key: join(folder, 'zeta.pem') };
+  const file = await agree(['add', zeta.card], [alpha, gamma, delta, zeta]);
+  const history = await alpha.require(['status', '--history']);
+  t.match(await verbatim(['join', file], { VERBATIM_HOME: zeta.home, ...withClockOff(60_000) }), {
+    code: 3,
+    stderr: /clock of this machine is about \d\d s ahead/,
+  });
+  const occupant = createServer().listen(zeta.transportPort, '127.0.0.1');
+  t.match(await zeta.run(['join', file]), { code: 3, stderr: /another program uses that port/ });
+  occupant.close();
+  t.equal(await alpha.require(['status', '--history']), history);
+});
+
+t.test("a member's server: the remedies are the commands of a member", async (t) => {
+  t.match(await delta.run(['network', 'up']), { code: 3, stderr: /consortium join` starts it/ });
+  t.match(await delta.run(['network', 'replace', '2']), { code: 7, stderr: /consortium move/ });
+  await delta.require(['stop']);
+  // As after a restore on a machine with another address.
+  const file = settingsFile(listOrdererFolders(delta.home)[0]!);
+  const settings = readSettingsFile(file);
+  await writeJson(file, {
+    ...settings,
+    transport: { ...settings.transport, listen: '192.0.2.1:7001' },
+  });
+  t.match(await delta.run(['join']), {
+    code: 3,
+    stderr: /does not have that address.*consortium move --host/,
+  });
 });

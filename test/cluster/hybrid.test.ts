@@ -4,7 +4,7 @@ import { copyFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
-import { fetchConfig } from '../../cli/channel/config-change.ts';
+import { fetchConfig } from '../../cli/channel/administration.ts';
 import { apiUrl, counterHome, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { stateFileName } from '../../counter/process/state-file.ts';

@@ -12,8 +12,8 @@ import {
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { openAdministration } from '../../cli/channel/administration.ts';
-import { changeConfig, fetchConfig } from '../../cli/channel/config-change.ts';
+import { fetchConfig, openAdministration } from '../../cli/channel/administration.ts';
+import { changeConfig } from '../../cli/channel/config-change.ts';
 import { useCredentials } from '../../cli/client/credentials.ts';
 import { provideKey } from '../../cli/machine/durable-files.ts';
 import { createOwnClients } from '../../cli/network/clients.ts';

@@ -6,8 +6,13 @@ import t from 'tap';
 import { surveyNetwork } from '../../cli/channel/administration.ts';
 import { createJoiningFolder } from '../../cli/members/joining-folder.ts';
 import { fetchHeight } from '../../cli/network/health.ts';
-import { apiUrl, keyFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
-import { newestConfigFile } from '../../cli/network/newest-config.ts';
+import {
+  apiUrl,
+  keyFile,
+  newestConfigFile,
+  openNetwork,
+  ordererHome,
+} from '../../cli/network/home.ts';
 import { fetchChannelState, supervise } from '../../cli/network/orderers.ts';
 import { waitForState } from '../../cli/supervisor/orderer-state.ts';
 import { verbatim } from '../networks/command-line.ts';

@@ -14,7 +14,8 @@ export async function verbatim(
   wrapper: readonly string[] = [],
 ): Promise<CommandResult> {
   const env = { ...process.env, ...environment };
-  const [program, ...programArgs] = [...wrapper, process.execPath, commandLine, ...args];
+  const file = environment['VERBATIM_TEST_PROGRAM'] ?? commandLine;
+  const [program, ...programArgs] = [...wrapper, process.execPath, file, ...args];
   const child = spawn(program!, programArgs, { env });
   child.stdin.on('error', () => {}); // the command may exit without reading its input
   child.stdin.end(input);
@@ -22,3 +23,11 @@ export async function verbatim(
   const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr)]);
   return { code: await code, stdout, stderr };
 }
+
+/** Variables with which Node runs this code before the command. Orderers that the command starts do not run it. */
+export const preloading = (code: string) => ({
+  NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(`delete process.env.NODE_OPTIONS; ${code}`)}`,
+});
+
+export const withClockOff = (offsetMs: number) =>
+  preloading(`const { now } = Date; Date.now = () => now() + ${offsetMs};`);

@@ -1,10 +1,12 @@
 /** Kills a command at each of its steps in turn, and repeats it, until one run ends by itself. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { CommandResult } from '../support/programs.ts';
 
 const killer = join(import.meta.dirname, 'kill-at-new-step.js');
 const runsMax = 80;
+/** With a built checkout of an earlier version, that one makes every other run. So this version continues what it has left. */
+const earlierBuild = process.env['VERBATIM_EARLIER_BUILD'];
 
 type Run = (environment: Readonly<Record<string, string>>) => Promise<CommandResult>;
 
@@ -18,7 +20,9 @@ export async function repeatUntilUnkilled(
   const environment = { NODE_OPTIONS: `--import=${killer}`, VERBATIM_TEST_STEPS: stepsFile };
   const countKills = (steps: string): number => steps.match(/^killed /gm)?.length ?? 0;
   for (let kills = 0; kills < runsMax; kills++) {
-    const result = await run({ ...environment, ...variables });
+    const earlier = earlierBuild &&
+      kills % 2 === 0 && { VERBATIM_TEST_PROGRAM: resolve(earlierBuild, 'out/deploy/cli.js') };
+    const result = await run({ ...environment, ...variables, ...earlier });
     const steps = readFileSync(stepsFile, 'utf8');
     if (countKills(steps) === kills) return { ...result, kills, steps };
   }

@@ -34,7 +34,16 @@ async function serve(
       );
     });
   }
-  return mock;
+  const { members } = await mock.ports[0]!.main.cluster();
+  /** From now on, all orderers report this about each other. */
+  const report = (changes: Readonly<Record<number, Partial<MemberJson>>>) => {
+    for (const { main } of mock.ports)
+      main.clusterOverrides = {
+        ...main.clusterOverrides,
+        members: members.map((member) => ({ ...member, ...changes[member.id] })),
+      };
+  };
+  return { ...mock, report };
 }
 
 t.test(
@@ -65,9 +74,12 @@ t.test('apply: outlasts new epochs, can be repeated, and knows what is outdated'
 
 t.test('apply: reports what a quorum rejects, and leaves a running quorum', async (t) => {
   const chain = new ProposedChain();
-  const { urls, handlers } = await serve(t, chain, () => problemResponse(400, 'config-invalid'));
+  const { urls, handlers, report } = await serve(t, chain, () =>
+    problemResponse(400, 'config-invalid'),
+  );
   await t.rejects(applyProposal(approved(chain.proposeWindow(512)), urls), /config-invalid/);
   handlers.delete(urls[3]!);
+  report({ 4: { connected: false } });
   const addition = draftChange([chain.config], addSeat([chain.config], parties[4]!.card));
   await t.rejects(
     applyProposal(approved(addition, parties), urls),
@@ -77,15 +89,7 @@ t.test('apply: reports what a quorum rejects, and leaves a running quorum', asyn
 
 t.test('apply: counts only orderers that vote, and names the remedy of a consortium', async (t) => {
   const chain = new ProposedChain();
-  const { urls, ports } = await serve(t, chain);
-  const { members } = await ports[0]!.main.cluster();
-  const report = (changes: Readonly<Record<number, Partial<MemberJson>>>) => {
-    for (const { main } of ports)
-      main.clusterOverrides = {
-        ...main.clusterOverrides,
-        members: members.map((member) => ({ ...member, ...changes[member.id] })),
-      };
-  };
+  const { urls, report } = await serve(t, chain);
   // Orderer 4 answers at its API, and the others do not reach its transport port.
   report({ 4: { connected: false } });
   const replacement = draftChange(

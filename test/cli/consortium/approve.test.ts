@@ -112,7 +112,7 @@ t.test('approve: refuses a proposal that is expired, outdated or for another cha
 t.test('approve: a member needs an anchor, and keeps that of its founding', async (t) => {
   const { chain, approve, file } = await setUp(t);
   const proposal = chain.proposeWindow(512);
-  await t.rejects(approve(proposal), /no anchor/);
+  await t.rejects(approve(proposal), /no trust anchor/);
   t.match(await approve(chain.founding), /Compare the id/);
   const approvals = [{ key: alpha.member.publicKeyPem, signature: new Uint8Array(64) }];
   t.match(await approve({ ...proposal, approvals }), /Approved by alpha; 2 of beta, gamma, delta/);

@@ -45,9 +45,9 @@ t.test('restart: a new server takes only chains that anchors of the members prov
     approveRestart(draft(configs), join(folder, 'p'), { key, yes: true });
 
   t.throws(() => restartedConfigs(draft([config])), /alpha must confirm/);
-  await t.rejects(approve(config), /no anchor of trade/);
+  await t.rejects(approve(config), /no trust anchor of trade/);
   await saveOwnAnchor(config);
-  await t.rejects(approve(found('fake', [config]), config), /no anchor of fake/);
+  await t.rejects(approve(found('fake', [config]), config), /no trust anchor of fake/);
   await t.rejects(approve(config, converted), /former owner/);
   await approve(config, added);
 });

@@ -113,9 +113,9 @@ t.test('restart by file: a member signs one block for each restart', async (t) =
   killAllAndKeep(0, 3);
   const [file, rival] = [await propose(0), await propose(3)];
   const signed = await approve(await goRound(file, all), [0, 1]);
-  await t.rejects(turn(rival, 0), /stopped for another restart/);
+  await t.rejects(turn(rival, 0), /stopped for an earlier chain restart/);
   for (const record of stated) await record.forget();
-  await t.rejects(approve(await goRound(rival, all), [1]), /signed another restart/);
+  await t.rejects(approve(await goRound(rival, all), [1]), /signed another chain restart/);
   for (const record of stated) await record.forget();
   for (const id of all) await turn(file, id);
   await apply(await approve(signed, [2]), all);
@@ -137,7 +137,7 @@ t.test('restart by file: the file of an earlier restart does not undo a statemen
   const [file, rival] = [await propose(0), await propose(3)];
   await goRound(file, all);
   await apply(earlier, [0]);
-  await t.rejects(turn(rival, 0), /stopped for another restart/);
+  await t.rejects(turn(rival, 0), /stopped for an earlier chain restart/);
 });
 
 t.test('restart by file: a channel that lists the cards already is not stopped', async (t) => {
@@ -254,4 +254,21 @@ t.test('restart by file: a changed byte never makes another block', async (t) =>
       [],
     );
   }
+});
+
+t.test('restart by file: the messages lead on after a reboot between two statements', async (t) => {
+  const { scenario, stated, killAllAndKeep, propose, turn, goRound, approve, apply } =
+    await startMembers();
+  killAllAndKeep(0, 3);
+  let file = await propose(0);
+  // Each turn either stops an orderer, or makes its statement. Orderer 4 is the first that can make one.
+  for (const id of all) file = (await turn(file, id)).terms;
+  scenario.orderers[0]!.kill();
+  await scenario.startAndWait(0);
+  await t.rejects(turn(file, 0), /never take part in it.*given up.*consortium propose restart/);
+  const next = await propose(0);
+  await t.rejects(turn(next, 3), /If it was given up before anyone signed.*remove/);
+  for (const record of stated) await record.forget();
+  await apply(await approve(await goRound(next, all), correct), all);
+  await scenario.recover();
 });

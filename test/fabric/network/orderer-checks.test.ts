@@ -7,7 +7,7 @@ import { requireSameCounters } from '../../../cli/fabric/change-fault-model.ts';
 import { openChannels, replaceOrderer } from '../../../cli/fabric/change-orderers.ts';
 import { prepareCounter, provideRestartCounters } from '../../../cli/fabric/counters.ts';
 import { counterFolder } from '../../../cli/fabric/home.ts';
-import { requireFabricQuorum } from '../../../cli/fabric/ready-orderers.ts';
+import { requireFabricQuorum } from '../../../cli/fabric/orderers.ts';
 import { stopCounter } from '../../../cli/supervisor/counters.ts';
 import { systemRuntime } from '../../../client/system-runtime.ts';
 import { createScriptedNetwork } from '../support/scripted-network.ts';
