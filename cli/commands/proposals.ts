@@ -13,7 +13,7 @@ import * as changes from '../consortium/changes.ts';
 import { dayMs, draftChange, fetchConfigs, validDaysDefault } from '../consortium/draft.ts';
 import { formatProposal, type Proposal, readProposal } from '../consortium/proposal-file.ts';
 import { applyRestart, approveRestart, proposeRestart, runRestart } from '../consortium/restart.ts';
-import { describeApprovals, reviewBeforeSigning } from '../consortium/review.ts';
+import { describeApprovals, requireUsable, reviewOn } from '../consortium/review.ts';
 import { signingCommand } from '../consortium/signer.ts';
 import { readCard, readPublicKeyFile } from '../network/card-file.ts';
 import { channelUrls } from '../network/home.ts';
@@ -67,7 +67,7 @@ async function printProposal(
     throw new Failure('rejected', `No proposal was made: ${(error as Error).message}.`);
   }
   const chains = configs.map((config) => ({ config, shown: config, root: config }));
-  const review = reviewBeforeSigning(proposal, chains);
+  const review = requireUsable(reviewOn(proposal, chains));
   process.stdout.write(formatProposal(proposal));
   console.error([...review.lines, describeApprovals(review)].join('\n'));
   // Only a note: the proposal is valid for days, and the orderers may be back by then.

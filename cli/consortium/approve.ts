@@ -23,7 +23,7 @@ import {
   describeApprovals,
   findLack,
   type Review,
-  reviewBeforeSigning,
+  requireUsable,
   reviewOn,
   validApprovals,
 } from './review.ts';
@@ -38,21 +38,18 @@ export type ApproveFlags = SignerFlags & {
 
 /** Writes the proposal to `file`, with the new approval and without invalid ones. */
 export async function approveChange(proposal: Proposal, file: string, flags: ApproveFlags) {
-  const review = reviewBeforeSigning(
-    proposal,
-    await withOwnConfigs(followChains(proposal, flags.anchor)),
-  );
+  const review = reviewOn(proposal, await withOwnConfigs(followChains(proposal, flags.anchor)));
   console.log(review.lines.join('\n'));
   if (review.tallies.length === 0) return console.log('The proposal is in force already.');
   const signers = findOwnParties(review, flags).filter(({ hasApproved }) => !hasApproved);
   const approvals = validApprovals(review);
   if (signers.length > 0) {
-    requireInstallable(review);
     const notes = [
       ...signers.flatMap(({ key }) => checkCards(review, key, flags.card)),
       ...describeTrust(review),
       describeApprovals(review),
     ];
+    requireInstallable(requireUsable(review));
     await confirmSigning(notes, listNames(signers.map(({ name }) => name)), flags.yes);
     for (const { key, sign } of signers)
       approvals.push({ key, signature: await sign(approvalBytes(review.terms)) });

@@ -15,13 +15,12 @@ import { listOrdererFolders } from '../machine/unit.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { nextKeyFile, ordererKeyFile } from '../network/create-network.ts';
 import { requireSameClock } from '../network/health.ts';
-import { followChains } from './chains.ts';
 import { draftChange, fetchConfigs } from './draft.ts';
 import { addressesAt, newOrdererFolder, provideCard } from './install.ts';
 import { explainDenial, isListedIn, type Listing } from './join.ts';
 import { otherUrls } from './own-orderer.ts';
 import type { Proposal } from './proposal-file.ts';
-import { readTerms, reviewBeforeSigning, verifyChains } from './review.ts';
+import { readTerms, requireUsable, reviewProposal, verifyChains } from './review.ts';
 import type { MemberSigner } from './signer.ts';
 
 export type OwnChange = {
@@ -96,7 +95,7 @@ export async function proposeOwnChange(
   if (parts.length === 0)
     return { kind: 'listing', configs: verifyChains(proposal, change.anchor) };
   // This verifies the configs from the anchors, before anything is signed for them.
-  const { lines } = reviewBeforeSigning(proposal, followChains(proposal, change.anchor));
+  const { lines } = requireUsable(reviewProposal(proposal, change.anchor));
   if (signer !== undefined) return approve(proposal, signer);
   console.error(lines.join('\n'));
   return proposal;

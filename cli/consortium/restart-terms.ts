@@ -194,7 +194,9 @@ export function requireCurrent({ cards }: RestartTerms, { shown }: Chain, config
   if (first?.history !== shown.history)
     throw refusal(`the orderers of ${shown.channel} lack its config ${toHex(shown.hash)}`);
   if (later.some(({ isRestart }) => isRestart))
-    throw lapsed(`it is outdated, because ${shown.channel} has had a chain restart since`);
+    throw refusal(
+      `it is outdated, because ${shown.channel} has had a chain restart since. Propose another one only if that channel still does not order`,
+    );
   if (later.length > laterConfigsMax)
     throw lapsed(`it is outdated, because ${shown.channel} has had ${later.length} configs since`);
   if (lostKeys(config).join() !== lostKeys(shown).join())

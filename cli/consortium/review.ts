@@ -93,14 +93,6 @@ export function reviewOn(proposal: Proposal, chains: readonly Chain[]): Review {
   };
 }
 
-/** As `reviewOn`, for a proposal that is still to be signed. */
-export function reviewBeforeSigning(proposal: Proposal, chains: readonly Chain[]): Review {
-  const review = reviewOn(proposal, chains);
-  for (const { part, after, chain, isInForce } of review.effects)
-    if (!isInForce) requireUsableCards(cardsOf(part), after, chain?.config);
-  return review;
-}
-
 function findEffect(terms: Terms, part: ChannelTerms, chains: readonly Chain[]): Effect {
   const chain = chains.find(({ config }) => config.channel === part.channel);
   if (chain === undefined) throw refusal(`it lacks the configs of the channel ${part.channel}`);
@@ -196,4 +188,11 @@ export function requireUsableCards(
         `the orderer of ${name} at ${addresses.transport} and the others could not reach each other. ${loopbackRule}`,
       );
   }
+}
+
+/** The same for all cards of a proposal that is still to be signed. Returns its argument. */
+export function requireUsable(review: Review): Review {
+  for (const { part, after, chain, isInForce } of review.effects)
+    if (!isInForce) requireUsableCards(cardsOf(part), after, chain?.config);
+  return review;
 }

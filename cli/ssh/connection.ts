@@ -52,7 +52,7 @@ type Outcome = { readonly code: unknown; readonly stdout: string; readonly stder
 
 function runSsh(destination: string, options: string[], input = ''): Promise<Outcome> {
   requireDestination(destination);
-  const args = [...options, '--', destination, remoteCommand];
+  const args = [...sshOptions, ...options, '--', destination, remoteCommand];
   const limits = { maxBuffer: outputBytesMax, timeout: answerTimeoutMs };
   return new Promise((resolve) => {
     const child = execFile('ssh', args, limits, (error, stdout, stderr) =>
@@ -106,7 +106,7 @@ export async function findHost(destination: string): Promise<string> {
 /** Throws a Failure that names the machine and the cause. */
 export async function ask(destination: string, home: string, request: Request): Promise<Answer> {
   const message: Message = { ...request, version, chain: chainOf(home) };
-  const options = [...sshOptions, ...(mayPrompt() ? [] : ['-o', 'BatchMode=yes'])];
+  const options = mayPrompt() ? [] : ['-o', 'BatchMode=yes'];
   const outcome = await runSsh(destination, options, JSON.stringify(message));
   const answer = outcome.code === 0 ? parseAnswer(outcome.stdout) : undefined;
   if (answer === undefined) throw toFailure(destination, outcome);

@@ -119,11 +119,10 @@ async function restartHalfConverted(t: Test, file: string): Promise<void> {
   const proposed = await alpha.run(['propose', 'restart']);
   t.match(proposed, { code: 0, stderr: /main is left to the owner.*chain restart of old,/s });
   writeFileSync(restart, proposed.stdout);
-  for (
-    let turn = 0;
-    !/is ready/.test(await servers[turn % 4]!.require(['restart', restart, '--yes']));
-  )
-    turn++;
+  for (let turn = 0, output = ''; !output.includes('members sign it'); turn++) {
+    if (turn === 20) throw new Error(output);
+    output = await servers[turn % 4]!.require(['restart', restart, '--yes']);
+  }
   const anchorFlags = anchors.flatMap((each) => ['--anchor', each]);
   for (const server of three) await server.require(['approve', restart, '--yes', ...anchorFlags]);
   for (const server of servers) await server.require(['apply', restart]);
@@ -149,11 +148,14 @@ t.test(
     });
     let client = new Client({ orderers: [apiUrl(openNetwork(home), 1)] });
     const sent: string[] = [];
-    let isLoaded = true;
+    let [isLoaded, hasEnded] = [true, false];
+    t.teardown(() => {
+      hasEnded = true;
+    });
     const load = async () => {
       for (; isLoaded; await sleep(500)) {
         const envelope = sign(toUtf8('load'));
-        while (!(await isCertified(client, [envelope]))) await sleep(200);
+        while (!hasEnded && !(await isCertified(client, [envelope]))) await sleep(200);
         sent.push(toHex(computeEnvelopeId(nodeCrypto.sha256, envelope)));
       }
     };

@@ -41,5 +41,8 @@ async function describeContent(path: string): Promise<string> {
   const text = readFileSync(path, 'latin1');
   // LevelDB logs times and threads.
   if (/[^\n -~]/.test(text) || /^LOG/.test(basename(path))) return 'bytes';
-  return text.replaceAll(/(?<=-----\n)[^-]+|[\w:.-]{20,}/g, '*').replaceAll(/\s+/g, ' ');
+  // An earlier version may have made the first run.
+  return text
+    .replaceAll(/(?<=-----\n)[^-]+|(?<="version": ")[\d.]+|[\w:.-]{20,}/g, '*')
+    .replaceAll(/\s+/g, ' ');
 }

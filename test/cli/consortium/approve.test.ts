@@ -50,7 +50,7 @@ t.test('approve: says what each kind of proposal changes', async (t) => {
   const key = epsilon.member.publicKeyPem;
   t.equal(
     words(chain.proposeWindow(512)),
-    'Sets window from 256 to 512. That is the number of decisions that may follow the newest checkpoint.',
+    'Sets window from 256 to 512. That is the number of decisions that may follow the newest protocol checkpoint.',
   );
   t.match(
     words(draft(changes.changeKey([chain.config], 'beta', key))),
@@ -118,7 +118,7 @@ t.test('approve: a member needs an anchor, and keeps that of its founding', asyn
   t.match(await approve({ ...proposal, approvals }), /Approved by alpha; 2 of beta, gamma, delta/);
   await approve(readProposal([file]));
   t.equal(readProposal([file]).approvals.length, 1);
-  t.match(await approve(new ProposedChain().founding), /replaces the anchor/);
+  t.match(await approve(new ProposedChain().founding), /replaces the trust anchor/);
 });
 
 t.test('approve: a newcomer is shown everything, and takes no made-up chain', async (t) => {
@@ -131,7 +131,7 @@ t.test('approve: a newcomer is shown everything, and takes no made-up chain', as
     kind: 'rejected',
     message: /configs are not those/,
   });
-  t.match(await approve(proposal), /No anchor.*member alpha.*Approved by epsilon/s);
+  t.match(await approve(proposal), /No trust anchor.*member alpha.*Approved by epsilon/s);
 });
 
 t.test("approve: refuses another party's card in the member's name", async (t) => {

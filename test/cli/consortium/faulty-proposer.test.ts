@@ -171,6 +171,6 @@ t.test('approve: further channels leave room in the anchor for other changes', a
   };
   // That is the size of the configs that add 999 channels with short names.
   t.doesNotThrow(() => review(53e6, addChannel(config, 'trade')));
-  t.throws(() => review(60e6, addChannel(config, 'trade')), /nearly fill an anchor/);
+  t.throws(() => review(60e6, addChannel(config, 'trade')), /nearly fill a trust anchor/);
   t.doesNotThrow(() => review(60e6, addSeat([config], epsilon.card)));
 });

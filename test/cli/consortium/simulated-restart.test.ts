@@ -42,7 +42,7 @@ t.test('restart by file: two lost machines are replaced, and the file is used on
   t.strictSame(awaited, []);
   await t.rejects(apply(await approve(terms, [0, 1, 1]), [0]), /needs 3 members/);
   await apply(await approve(terms, correct), [0, 3, 0]);
-  await t.rejects(turn(file, 0), /restarted since/);
+  await t.rejects(turn(file, 0), /chain restart since/);
   await join();
 });
 
