@@ -3,10 +3,10 @@
 import { escapeText } from '../../base/terminal-text.ts';
 import { memberOf } from '../../ledger/config/consortium.ts';
 import { expiryRemedy, expiryWarningMs } from '../../orderer/host/certificate-expiry.ts';
+import type { NetworkStatus, OrdererStatus } from '../status/orderer-states.ts';
 import { describeProviders } from '../supervisor/orderer-state.ts';
 import { describeFaultModel } from '../terminal/output.ts';
 import { describeSentToken } from './credentials.ts';
-import type { NetworkStatus, OrdererStatus } from './orderer-states.ts';
 import {
   describeExpired,
   describeSilent,

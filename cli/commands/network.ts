@@ -5,7 +5,6 @@ import { Command, Option } from 'commander';
 import { Failure, throwFailures } from '../../base/failure.ts';
 import { fetchMembers } from '../channel/administration.ts';
 import { fetchInstallations } from '../client/installations.ts';
-import { fetchNetworkStatus } from '../client/orderer-states.ts';
 import { urlsOf } from '../client/responders.ts';
 import { describeSilent } from '../client/status-remedies.ts';
 import { faultModelNotes, statusNotes } from '../client/status-report.ts';
@@ -36,6 +35,7 @@ import { describeMissingSettings, restRemedy } from '../network/recommended-sett
 import { findHost } from '../ssh/connection.ts';
 import { initBySsh } from '../ssh/init.ts';
 import { copySharedFiles } from '../ssh/machines.ts';
+import { fetchNetworkStatus } from '../status/orderer-states.ts';
 import {
   describeFaultModel,
   durabilityOption,

@@ -19,9 +19,7 @@ import {
   readTrustedGenesis,
   withChannelOption,
 } from '../client/connection.ts';
-import { governanceNotes, printHistory } from '../client/governance-report.ts';
 import { withKeyLookUp } from '../client/key-look-up.ts';
-import { fetchNetworkStatus } from '../client/orderer-states.ts';
 import { PositionFile } from '../client/position-file.ts';
 import { openClient, openEvidenceClient, openProvingClient } from '../client/readers.ts';
 import { faultModelNotes, isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
@@ -30,6 +28,8 @@ import {
   fabricRemedy,
   restRemedy,
 } from '../network/recommended-settings.ts';
+import { governanceNotes, printHistory } from '../status/governance.ts';
+import { fetchNetworkStatus } from '../status/orderer-states.ts';
 import { flushOutput } from '../terminal/flush.ts';
 import {
   exampleHelp,

@@ -1,8 +1,8 @@
 import t from 'tap';
 import type { Check } from '../../api/port.ts';
-import { fetchNetworkStatus } from '../../cli/client/orderer-states.ts';
 import { statusNotes } from '../../cli/client/status-report.ts';
 import { fetchHealth, notReadyReasons } from '../../cli/network/health.ts';
+import { fetchNetworkStatus } from '../../cli/status/orderer-states.ts';
 import { mockOrderers, urlOf } from '../client/mock-orderers.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { TwinChain } from '../support/twin-chain.ts';

@@ -6,7 +6,6 @@ import t, { type Test } from 'tap';
 import { toHex } from '../../base/text.ts';
 import { fetchConfig } from '../../cli/channel/administration.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
-import { fetchNetworkStatus } from '../../cli/client/orderer-states.ts';
 import {
   findGatewayOrderers,
   openClient,
@@ -16,6 +15,7 @@ import {
 import { submitInputs } from '../../cli/client/submit-inputs.ts';
 import { followerOptions } from '../../cli/coordination/chain-options.ts';
 import { genesisFile, networkHome } from '../../cli/network/home.ts';
+import { fetchNetworkStatus } from '../../cli/status/orderer-states.ts';
 import { rootOf } from '../../client/light/configs.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';

@@ -1,7 +1,7 @@
 import t from 'tap';
-import type { OrdererStatus } from '../../cli/client/orderer-states.ts';
 import { faultModelNotes, statusNotes, statusRows } from '../../cli/client/status-report.ts';
 import { missingSettingNotes, restRemedy } from '../../cli/network/recommended-settings.ts';
+import type { OrdererStatus } from '../../cli/status/orderer-states.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { startTestApi } from '../support/test-api.ts';

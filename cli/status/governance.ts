@@ -7,11 +7,11 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { type HistoryEntry, listHistory, listMembers } from '../../ledger/verify/governance.ts';
 import { describeRestarts } from '../../ledger/verify/restarts.ts';
+import { findOwnAnchor, trustedBytes } from '../client/anchors.ts';
+import { type ChainSurvey, confirmChain, fetchRoot, surveyChain } from '../client/chain-survey.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { channelUrl, networkHome } from '../network/home.ts';
 import { printJson } from '../terminal/output.ts';
-import { findOwnAnchor, trustedBytes } from './anchors.ts';
-import { type ChainSurvey, confirmChain, fetchRoot, surveyChain } from './chain-survey.ts';
 
 const changesShown = 5;
 const channelsAtOnce = 16;

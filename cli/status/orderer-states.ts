@@ -5,12 +5,12 @@ import { Failure } from '../../base/failure.ts';
 import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { expiryRemedy } from '../../orderer/host/certificate-expiry.ts';
+import { type ChainSurvey, surveyGiven, widenSurvey } from '../client/chain-survey.ts';
+import { findExpiredCertificate } from '../client/expired-certificates.ts';
+import { findResponders, type Responder, urlsOf } from '../client/responders.ts';
 import { fetchCluster, fetchHealth, fetchJson, notReadyReasons } from '../network/health.ts';
 import { apiUrl, findNetwork, inChannelOf, networkHome } from '../network/home.ts';
 import type { Providers } from '../supervisor/orderer-state.ts';
-import { type ChainSurvey, surveyGiven, widenSurvey } from './chain-survey.ts';
-import { findExpiredCertificate } from './expired-certificates.ts';
-import { findResponders, type Responder, urlsOf } from './responders.ts';
 
 /** Readiness shown for a failed check of `/readyz`. The first failed one of this list counts. */
 const readinessByCheck = {
