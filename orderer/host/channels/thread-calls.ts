@@ -71,7 +71,7 @@ export class Answerer {
   #answers: Answer[] = [];
   #buffers: ArrayBuffer[] = [];
 
-  constructor(port: Port, calls: ThreadCalls, beforeAnswers: () => void) {
+  constructor(port: Port, calls: ThreadCalls, beforeAnswers = () => {}) {
     this.#port = port;
     this.#calls = calls;
     this.#beforeAnswers = beforeAnswers;
