@@ -1,3 +1,5 @@
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -315,10 +317,15 @@ t.test('minHeight: a quiet chain is no failure of the orderer', async (t) => {
 t.test('HEAD: the headers of GET without the body', async (t) => {
   const { app } = createTestApi(t);
   const get = await app.inject('/v1/blocks/0');
-  const head = await app.inject({ method: 'HEAD', url: '/v1/blocks/0' });
-  t.equal(head.body, '');
-  t.equal(head.headers['content-length'], get.headers['content-length']);
-  t.equal(head.headers.etag, get.headers.etag);
+  // Node's server leaves out the body, so this needs a real connection.
+  const { port } = new URL(await app.listen({ host: '127.0.0.1', port: 0 }));
+  const request = 'HEAD /v1/blocks/0 HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n';
+  const socket = connect(Number(port), '127.0.0.1');
+  socket.write(request);
+  const [head, body] = (await text(socket)).split('\r\n\r\n');
+  t.equal(body, '');
+  t.match(head, `content-length: ${get.headers['content-length']}`);
+  t.match(head, `etag: ${get.headers.etag}`);
   const stream = await app.inject({ method: 'HEAD', url: '/v1/blocks/stream' });
   t.match(stream.headers['content-type'], 'text/event-stream');
 });
