@@ -239,7 +239,7 @@ function throwFailure(error: unknown): never {
   if (error instanceof VerificationError)
     throw new Failure(
       'failed',
-      `The config in force is not known: ${error.message}. Start the orderers that are down. If they are lost for good, \`verbatim network restart --replace\` continues without them.`,
+      `The config in force is not known: ${error.message}. \`verbatim status\` says what to do.`,
     );
   const errors = error instanceof AggregateError ? error.errors : [];
   const invalid = errors.find((each) => each instanceof VerificationError);

@@ -28,10 +28,10 @@ import {
   genesisFile,
   isMemberHome,
   lostNetworkAdvice,
-  memberAdvice,
   type Network,
   networkFile,
   networkHome,
+  ownCardFile,
 } from '../network/home.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 import { printRestart } from '../terminal/output.ts';
@@ -77,6 +77,11 @@ export function networkUrls(): string[] {
   if (network) return network.orderers.map((id) => apiUrl(network, id));
   const installed = findInstalledConfig(networkHome());
   if (installed) return [ownApiUrl(installed)];
+  if (existsSync(ownCardFile(networkHome())))
+    throw new Failure(
+      'configuration',
+      'This server has a card, and no orderer. `verbatim consortium join <proposal>` installs one. If it was lost, see docs/backup.md, "A lost disk".',
+    );
   throw new Failure(
     'configuration',
     `There is no network in ${networkHome()}. Start one with \`npm start\`, or set VERBATIM_API to the URL of an orderer. ${lostNetworkAdvice}`,
@@ -237,13 +242,13 @@ function explainRequestError(error: unknown): unknown {
 function startAdvice(): string {
   const home = networkHome();
   if (findPass()) return 'If orderers have moved or have new keys, ask your member for a new pass.';
-  if (isMemberHome(home)) return memberAdvice;
+  if (isMemberHome(home)) return '`verbatim consortium join` starts the orderer of this server.';
   const isInstalled = !existsSync(networkFile(home)) && !process.env['VERBATIM_API'];
   const installed = isInstalled ? describeInstalled(home) : undefined;
   if (installed !== undefined) return installed;
   return readNetwork()?.hosts === undefined
-    ? '`verbatim network status` shows which are running, `verbatim network up` starts the others.'
-    : '`verbatim network status` shows their addresses. Start them on their machines.';
+    ? '`verbatim network up` starts the orderers that are not running.'
+    : '`verbatim network status` says what to do.';
 }
 
 /** Undefined also if network.json is damaged, because a command with a URL works without that file. */

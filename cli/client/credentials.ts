@@ -210,14 +210,11 @@ function toFetch(credentials: AnyCredentials): Fetch {
     });
 }
 
-/** For `status`, about a network whose orderers have a list of clients. */
-export function describeSentToken(isFabric: boolean): string[] {
+/** True if commands send the network's own token to each orderer, which could then use it at the others. */
+export function sendsOrdinaryToken(isFabric: boolean): boolean {
   const token = own?.credentials.token;
-  if (token === undefined || identityOfToken(token) !== undefined) return [];
+  if (token === undefined || identityOfToken(token) !== undefined) return false;
   const home = isFabric ? networkHome('verbatim-fabric') : networkHome();
   const hasNetwork = isFabric || existsSync(networkFile(home));
-  if (!hasNetwork || token !== attempt(() => readToken(tokenFile(home)))) return [];
-  return [
-    `Each orderer gets the token of this command line, and could use it at the others. Once all have version 0.5, \`verbatim ${isFabric ? 'fabric ' : ''}network clients renew\` ends that.`,
-  ];
+  return hasNetwork && token === attempt(() => readToken(tokenFile(home)));
 }

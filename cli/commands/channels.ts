@@ -31,7 +31,7 @@ import type { Responder } from '../client/responders.ts';
 import { fetchDeletionChallenge, leaveChannel, requireChannelName } from '../network/channels.ts';
 import { grantAdministratorRole } from '../network/clients.ts';
 import { channelFile, genesisFile, newestConfigFile } from '../network/home.ts';
-import { describeMissingSettings, restRemedy } from '../network/recommended-settings.ts';
+import { describeRisk, restRemedy } from '../network/recommended-settings.ts';
 import { listInstances } from '../restart/rest-block.ts';
 import {
   countersOption,
@@ -97,7 +97,9 @@ const add = changeCommand('add')
     return changeNetwork(options.key, async (survey) => {
       const { ready, failures } = await addChannel(survey, name, options, (config, joined) => {
         if (!config.settings.hardened)
-          console.log(describeMissingSettings(config.settings, restRemedy(name)));
+          console.log(
+            `${describeRisk(config.settings)} When all orderers are upgraded and running, run ${restRemedy(name)}.`,
+          );
         const unfit = describeUnfitLimit(config, findLimit(survey));
         if (unfit !== undefined) console.log(unfit);
         return listInstances(survey, config, joined);

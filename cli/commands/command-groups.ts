@@ -22,7 +22,7 @@ export const commandGroups: CommandGroups = {
   sidecar: () => import('./sidecar.ts'),
   get: read,
   tail: read,
-  status: read,
+  status: () => import('./status.ts'),
   verify: () => import('./verify.ts'),
   card: machine,
   propose: proposals,

@@ -1,7 +1,6 @@
 /** `verbatim fabric …`: orderers for the peers and clients of Hyperledger Fabric. */
 import { Command, Option } from 'commander';
 import { Failure, throwFailures } from '../../base/failure.ts';
-import { describeCounterUsers } from '../client/status-report.ts';
 import { counterAdvice } from '../fabric/counters.ts';
 import { changeOwnSettings, createFabricNetwork } from '../fabric/create-network.ts';
 import {
@@ -22,14 +21,13 @@ import {
   requireSameNetwork,
 } from '../fabric/options.ts';
 import { readAccessRule } from '../fabric/orderer-yaml.ts';
-import { fetchFabricState, portsOf, sortByFrequency, superviseFabric } from '../fabric/orderers.ts';
+import { portsOf, superviseFabric } from '../fabric/orderers.ts';
 import {
   createdOrganisations,
   exportLines,
   findOrganisation,
   peerEnvironment,
 } from '../fabric/peer-environment.ts';
-import { failureNotes } from '../fabric/status-notes.ts';
 import { requireHosts } from '../machine/addresses.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { chooseOrdererCount, idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
@@ -37,7 +35,7 @@ import { requireFreePorts } from '../machine/ports.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { createOwnClients, findRefusalOfKeys } from '../network/clients.ts';
 import { networkBasePort, type Provider } from '../network/home.ts';
-import { fabricRemedy, missingSettingNotes } from '../network/recommended-settings.ts';
+import { describeFabricStatus } from '../status/fabric-report.ts';
 import { otherTerminalLines } from '../terminal/other-terminal.ts';
 import {
   describeFaultModel,
@@ -237,33 +235,11 @@ function fetchRows() {
   return Promise.all(network.orderers.map(fetchRow));
 }
 
-/** The fault model that most orderers report, or else the one that was last recorded here. */
-async function fetchNotes(): Promise<string[]> {
-  const network = openNetwork();
-  const states = await Promise.all(network.orderers.map((id) => fetchFabricState(network, id)));
-  const [model = faultModelIn(network)] = sortByFrequency(
-    states.flatMap(({ faultModel }) => (faultModel ? [faultModel] : [])),
-  );
-  const users = network.orderers.map((id, at) => ({
-    id,
-    isSameUser: states[at]?.counter?.isSameUser,
-  }));
-  return [
-    ...failureNotes(network, states),
-    ...missingSettingNotes(
-      states.filter(({ state }) => state === 'ready'),
-      fabricRemedy,
-    ),
-    describeFaultModel(model),
-    ...(model.name === 'hybrid' ? describeCounterUsers(users) : []),
-  ];
-}
-
 const processes = processCommands({
   command: 'verbatim fabric network',
   open: () => superviseFabric(openNetwork()),
   fetchRows,
-  fetchNotes,
+  fetchNotes: () => describeFabricStatus(openNetwork()),
 });
 
 /** Only the orderers on this machine have a REST interface by default. */

@@ -6,8 +6,6 @@ import { Failure, throwFailures } from '../../base/failure.ts';
 import { fetchMembers } from '../channel/administration.ts';
 import { fetchInstallations } from '../client/installations.ts';
 import { urlsOf } from '../client/responders.ts';
-import { describeSilent } from '../client/status-remedies.ts';
-import { faultModelNotes, statusNotes } from '../client/status-report.ts';
 import { requireHosts, withoutBrackets } from '../machine/addresses.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { chooseOrdererCount, idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
@@ -31,11 +29,11 @@ import {
 import { warnOfSharedFallback } from '../network/orderer-settings.ts';
 import { fetchNetworkState, supervise } from '../network/orderers.ts';
 import { assignToThisMachine, describeInstallation } from '../network/other-machines.ts';
-import { describeMissingSettings, restRemedy } from '../network/recommended-settings.ts';
 import { findHost } from '../ssh/connection.ts';
 import { initBySsh } from '../ssh/init.ts';
 import { copySharedFiles } from '../ssh/machines.ts';
 import { fetchNetworkStatus } from '../status/orderer-states.ts';
+import { describeSilence, describeStatus } from '../status/report.ts';
 import {
   describeFaultModel,
   durabilityOption,
@@ -264,20 +262,11 @@ async function fetchRows() {
 /** The fault model of the orderers' config, or else the one that was last recorded here. */
 async function fetchNotes(): Promise<string[]> {
   const network = openNetwork(networkHome());
-  const urls = network.orderers.map((id) => apiUrl(network, id));
-  const recordedModel = describeFaultModel(faultModelIn(network));
-  const status = await fetchNetworkStatus(urls, { withReasons: true }).catch((error) =>
-    // A Failure has a more exact cause, such as expired certificates.
-    error instanceof Failure ? error.message : describeSilent(network.orderers, false, undefined),
-  );
-  if (typeof status === 'string') return [status, recordedModel];
-  if (status.config === undefined) return [...statusNotes(status, Date.now()), recordedModel];
-  const { settings } = status.config;
-  return [
-    ...statusNotes(status, Date.now()),
-    ...(settings.hardened ? [] : [describeMissingSettings(settings, restRemedy())]),
-    ...faultModelNotes(status),
-  ];
+  const urls = new Map(network.orderers.map((id) => [id, apiUrl(network, id)]));
+  const model = faultModelIn(network);
+  const status = await fetchNetworkStatus([...urls.values()]).catch(() => undefined);
+  const lines = await (status ? describeStatus(status) : describeSilence(urls, model.quorum));
+  return [describeFaultModel(status?.config?.faultModel ?? model), '', ...lines];
 }
 
 /** On several machines, another machine may have changed the members or moved one. */

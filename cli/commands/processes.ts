@@ -19,7 +19,7 @@ export type NetworkKind = {
   /** A row of `status` for each orderer. */
   fetchRows(): Promise<readonly Pick<OrdererState, 'state' | 'why' | 'providers'>[]>;
   /** Lines below the table of `status`. */
-  fetchNotes?(): Promise<readonly string[]>;
+  fetchNotes(): Promise<readonly string[]>;
   /** Advice on how to do the same by hand on the machine of an orderer. */
   adviseElsewhere?(name: 'down' | 'kill' | 'logs', id: number | '<i>'): string;
 };
@@ -85,7 +85,7 @@ export function processCommands(kind: NetworkKind) {
             why,
           })),
         );
-      if (!json && kind.fetchNotes) console.log(`\n${(await kind.fetchNotes()).join('\n')}`);
+      if (!json) console.log(`\n${(await kind.fetchNotes()).join('\n')}`);
       if (!rows.every(isReady)) process.exitCode = exitCodes.failed;
     });
 

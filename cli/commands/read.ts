@@ -1,35 +1,15 @@
-/**
- * `verbatim get | tail | status`: read blocks, transactions, receipts, and the status of the
- * orderers.
- */
-
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import type { BlockJson, ListedTransactionJson } from '../../api/formats/json-types.ts';
 import { decodeData } from '../../api/rest/transaction-content.ts';
-import { exitCodes } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
-import {
-  channelOfUrl,
-  ordererUrls,
-  readTrustedGenesis,
-  withChannelOption,
-} from '../client/connection.ts';
+import { readTrustedGenesis, withChannelOption } from '../client/connection.ts';
 import { withKeyLookUp } from '../client/key-look-up.ts';
 import { PositionFile } from '../client/position-file.ts';
 import { openClient, openEvidenceClient, openProvingClient } from '../client/readers.ts';
-import { faultModelNotes, isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
-import {
-  describeMissingSettings,
-  fabricRemedy,
-  restRemedy,
-} from '../network/recommended-settings.ts';
-import { governanceNotes, printHistory } from '../status/governance.ts';
-import { fetchNetworkStatus } from '../status/orderer-states.ts';
 import { flushOutput } from '../terminal/flush.ts';
 import {
   exampleHelp,
@@ -37,7 +17,6 @@ import {
   integerParser,
   printData,
   printJson,
-  printTable,
 } from '../terminal/output.ts';
 import { getAnchor, getPass } from './anchors.ts';
 import { getCheckpoint, getPolicy, getProof } from './proofs.ts';
@@ -230,45 +209,4 @@ function formatBlock({ number, time, kind, count, hash }: BlockJson): string {
   return `${number.padStart(8)}  ${(time ?? '').padEnd(24)}  ${content.padEnd(18)}  ${hash.slice(0, 16)}`;
 }
 
-const status = new Command('status')
-  .description(
-    'show role, view, height, lag, rate and readiness of each orderer, and the fault model',
-  )
-  .option('-w, --watch', 'repeat every second')
-  .addOption(
-    new Option(
-      '--history',
-      'instead, list all changes of the config, and who approved each',
-    ).conflicts('watch'),
-  )
-  .option('--json', 'print JSON')
-  .addHelpText(
-    'after',
-    `\nEach row is what that orderer says of itself. The exit code is 1 unless more orderers are ready than may lie.\n${exampleHelp('verbatim status --watch')}`,
-  )
-  .action(async ({ watch, json, history }) => {
-    if (history) return printHistory(ordererUrls(), json === true);
-    do {
-      const urls = ordererUrls();
-      const found = await fetchNetworkStatus(urls, { withReasons: true });
-      const { states, config } = found;
-      const governance = found.survey && !json ? await governanceNotes(found.survey) : [];
-      if (watch && process.stdout.isTTY) console.clear();
-      if (json) printJson(states);
-      else printTable(statusRows(states, config));
-      const remedy = `${restRemedy(channelOfUrl(urls[0]!))}, or for Fabric with ${fabricRemedy}`;
-      const notes = [
-        ...statusNotes(found, Date.now()),
-        ...(config?.settings.hardened === false
-          ? [describeMissingSettings(config.settings, remedy)]
-          : []),
-        ...faultModelNotes(found),
-        ...governance,
-      ];
-      if (notes.length > 0 && !json) console.log(`\n${notes.join('\n')}`);
-      if (!watch && !isOrdering(found)) process.exitCode = exitCodes.failed;
-      if (watch) await sleep(1_000);
-    } while (watch);
-  });
-
-export const commands = [get, tail, status].map(withChannelOption);
+export const commands = [get, tail].map(withChannelOption);

@@ -28,7 +28,7 @@ import { listChannels } from '../network/channels.ts';
 import { channelUrl, networkHome } from '../network/home.ts';
 import { memberLine } from '../restart/rest-line.ts';
 import { toAcceptedLosses } from '../restart/risks.ts';
-import { SignedRestart } from '../restart/signed-restart.ts';
+import { restartRecordOf } from '../restart/signed-restart.ts';
 import { type ApproveFlags, checkOwnCards, confirmSigning } from './approve.ts';
 import { type Chain, followChains, genesisOf, listNames, refusal } from './chains.ts';
 import { formatProposal, type Proposal, writeProposal } from './proposal-file.ts';
@@ -57,10 +57,6 @@ export type RestartFlags = ApproveFlags & {
 
 const nextTurn =
   'Next, each member whose orderer is left runs `verbatim consortium restart` with this file.';
-
-/** A channel that was removed may have had the same name. */
-const recordOf = (signer: 'member' | 'orderer') => (config: VerifiedConfig) =>
-  new SignedRestart(networkHome(), `${signer}.${toHex(genesisOf(config).hash).slice(0, 16)}`);
 
 function openLossNotes(home: string, config: VerifiedConfig): LossNotes {
   const { hash } = configsUpTo(config).findLast(
@@ -107,7 +103,7 @@ function openSurvivor(firstChannel: string, flags: RestartFlags): Survivor {
       ];
     },
     signerIn: ({ consenters }) => findSigner(key, consenters.find(({ id }) => id === own)!)!,
-    recordOf: recordOf('orderer'),
+    recordOf: restartRecordOf('orderer'),
     lossNotesOf: (config) => openLossNotes(networkHome(), config),
     print: console.error,
     confirm: () => askConsent('Go on?', flags.yes, 'The chain restart has not gone on'),
@@ -179,7 +175,7 @@ export async function approveRestart(proposal: Proposal, file: string, flags: Re
     signer,
     without: flags.without ?? [],
     clock: Date.now,
-    recordOf: recordOf('member'),
+    recordOf: restartRecordOf('member'),
     confirm: (lines, name) => confirmSigning([...lines, ...notes], name, flags.yes),
   });
   await writeProposal(file, signed.proposal);

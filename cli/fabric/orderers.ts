@@ -8,9 +8,9 @@ import { Failure } from '../../base/failure.ts';
 import { describeFailedChecks, type readinessOf } from '../../fabric/operations/health.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';
+import { expiryRemedy } from '../../orderer/host/certificate-expiry.ts';
 import { requireQuorum } from '../channel/quorum-check.ts';
 import { describeExpiryAt, isExpiry } from '../client/expired-certificates.ts';
-import { describeExpired } from '../client/status-remedies.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { fetchReadiness } from '../network/health.ts';
 import { clientsFile, tokenFile } from '../network/home.ts';
@@ -138,7 +138,10 @@ export function participationClient(network: FabricNetwork, id: number): Partici
 
 export type FabricState = OrdererState &
   Pick<ChannelState, 'faultModel' | 'strictBlocks' | 'hardened' | 'counter' | 'warnings'> & {
-    readonly failedChecks?: readonly string[];
+    /** The hints of the failed checks, by their names. */
+    readonly failures?: Readonly<Record<string, string>>;
+    /** Defined if it cannot be asked because a certificate has expired. */
+    readonly expiry?: string;
   };
 
 export async function fetchFabricState(
@@ -158,6 +161,7 @@ export async function fetchFabricState(
     if (state === undefined)
       return { state: 'ready', why: 'its version does not report whether it can order', height };
     const why = describeFailedChecks(state);
+    const failed = state.checks.filter(({ pass }) => !pass);
     const { isRecovering, providers, faultModel, strictBlocks, hardened, counter } = state;
     return {
       state: isRecovering ? 'recovering' : why ? 'not ready' : 'ready',
@@ -171,14 +175,15 @@ export async function fetchFabricState(
       hardened,
       counter,
       warnings: state.warnings,
-      failedChecks: state.checks.filter(({ pass }) => !pass).map(({ name }) => name),
+      failures: Object.fromEntries(failed.map(({ name, hint = '' }) => [name, hint])),
     };
   } catch (error) {
     const why = (error as Error).message;
     if (!isExpiry(error)) return { state: 'unreachable', why };
     const ca = readFileSync(ordererTlsRoot(network.home));
     const expiry = await describeExpiryAt(`https://${adminAddress(network, id)}`, ca);
-    return { state: 'unreachable', why, deadEnd: describeExpired(id, expiry) };
+    const deadEnd = `Orderer ${id} cannot be asked: ${expiry}. ${expiryRemedy}`;
+    return { state: 'unreachable', why, expiry, deadEnd };
   }
 }
 

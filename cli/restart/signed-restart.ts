@@ -14,6 +14,7 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { SignedRecord } from '../../orderer/restart/operator/survey-types.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { networkHome } from '../network/home.ts';
 
 export class SignedRestart implements SignedRecord {
   readonly #home: string;
@@ -60,6 +61,10 @@ export class SignedRestart implements SignedRecord {
     await rm(this.file, { force: true });
   }
 }
+
+/** The record of a consortium's member, or of its orderer. A channel that was removed may have had the same name. */
+export const restartRecordOf = (signer: 'member' | 'orderer') => (config: VerifiedConfig) =>
+  new SignedRestart(networkHome(), `${signer}.${toHex(configsUpTo(config)[0]!.hash).slice(0, 16)}`);
 
 /** The header has the hash of the envelope, and the envelope repeats the hash of the previous block. */
 function isIntact({ header, data }: Block): boolean {

@@ -1,4 +1,5 @@
 /** What `verbatim status` says about the members and their changes. All of it comes from verified configs. */
+import pLimit from 'p-limit';
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
@@ -12,6 +13,8 @@ import { type ChainSurvey, confirmChain, fetchRoot, surveyChain } from '../clien
 import { findOwnCard } from '../network/card-file.ts';
 import { channelUrl, networkHome } from '../network/home.ts';
 import { printJson } from '../terminal/output.ts';
+import type { Finding } from './diagnosis.ts';
+import { enumerate } from './remedies.ts';
 
 const changesShown = 5;
 const channelsAtOnce = 16;
@@ -28,18 +31,11 @@ export async function printHistory(urls: readonly string[], isJson: boolean): Pr
   else console.log(history.flatMap(formatEntry).join('\n'));
 }
 
-export async function governanceNotes(survey: ChainSurvey): Promise<string[]> {
-  const { config } = survey;
+export function describeGovernance(config: VerifiedConfig): string[] {
   if (config.consortium === undefined) return describeRestarts(config);
   const { channels } = config.consortium;
-  const differences: string[] = [];
-  for (let at = 0; at < channels.length; at += channelsAtOnce) {
-    const some = channels.slice(at, at + channelsAtOnce);
-    differences.push(...(await Promise.all(some.map((each) => compare(survey, each)))).flat());
-  }
   const { quorum, n } = config.faultModel;
   return [
-    ...describeRemoval(config),
     `\n${quorum} of these ${n} members decide:`,
     ...listMembers(config).map(
       ({ name, key, orderer, address }) =>
@@ -48,7 +44,6 @@ export async function governanceNotes(survey: ChainSurvey): Promise<string[]> {
     ...(channels.length > 0
       ? [`Further channels: ${channels.map(({ name }) => name).join(', ')}.`]
       : []),
-    ...differences,
     ...describeRestarts(config),
     '\nThe last changes (`verbatim status --history` lists all):',
     ...listHistory(nodeCrypto, config, changesShown).flatMap((entry) =>
@@ -58,34 +53,41 @@ export async function governanceNotes(survey: ChainSurvey): Promise<string[]> {
 }
 
 /** The other orderers no longer answer the server of a removed member, which makes them look stopped. */
-function describeRemoval(config: VerifiedConfig): string[] {
+export function findRemoval(config: VerifiedConfig): Finding | undefined {
   const name = attempt(() => findOwnCard(networkHome()))?.name;
   const isListed = ({ consortium }: VerifiedConfig) =>
     consortium?.members.some((member) => member.name === name);
   const configs = configsUpTo(config);
   const last = configs.findLastIndex(isListed);
   const removal = last < 0 ? undefined : configs[last + 1];
-  if (removal === undefined) return [];
-  return [
-    `${name}, the member of this server, was removed in block ${removal.block}. So the other orderers do not answer it, although they may be ordering. \`verbatim consortium stop\` ends its orderer.`,
-  ];
+  return (
+    removal && {
+      text: `${name}, the member of this server, was removed in block ${removal.block}. So the other orderers do not answer it, although they may be ordering.`,
+      step: 'run `verbatim consortium stop`, which ends its orderer',
+    }
+  );
 }
 
-/** Each channel orders a proposal by itself. So an interruption, or two proposals at once, can leave them different. */
-async function compare(first: ChainSurvey, channel: ListedChannel): Promise<string[]> {
-  const other = await surveyListed(first, channel).catch(() => undefined);
-  if (other === undefined || other.doubt !== undefined)
-    return [
-      `Too few orderers confirm the config of the channel ${channel.name}. \`verbatim status --channel ${channel.name}\` names the remedy.`,
-    ];
-  const [ours, theirs] = [seatsOf(first.config), seatsOf(other.config)];
-  const names = [...new Set([...ours.keys(), ...theirs.keys()])].filter(
-    (name) => ours.get(name) !== theirs.get(name),
-  );
-  if (names.length === 0) return [];
-  return [
-    `The channel ${channel.name} differs from ${first.config.channel} in these members or their orderers: ${names.join(', ')}. Repeat the command that made the change, or propose it again.`,
-  ];
+/**
+ * Each channel orders a proposal by itself. So an interruption, or two proposals at once, can leave them different. A
+ * channel whose config is not confirmed is left out, because it shows as one that is not ready.
+ */
+export async function findDifferentChannels(first: ChainSurvey): Promise<Finding[]> {
+  const ours = seatsOf(first.config);
+  const [channels, members] = [new Set<string>(), new Set<string>()];
+  await pLimit(channelsAtOnce).map(first.config.consortium?.channels ?? [], async (channel) => {
+    const other = await surveyListed(first, channel).catch(() => undefined);
+    if (other === undefined || other.doubt !== undefined) return;
+    const theirs = seatsOf(other.config);
+    for (const name of [...ours.keys(), ...theirs.keys()]) {
+      if (ours.get(name) === theirs.get(name)) continue;
+      channels.add(channel.name);
+      members.add(name);
+    }
+  });
+  if (channels.size === 0) return [];
+  const text = `These channels differ from ${first.config.channel} in the key or the orderer of ${enumerate([...members].sort())}: ${[...channels].sort().join(', ')}.`;
+  return [{ text, step: 'repeat the command that made the change, or propose it again' }];
 }
 
 async function surveyListed(first: ChainSurvey, { name, genesis }: ListedChannel) {

@@ -1,15 +1,12 @@
 /** The state of each orderer as it reports it itself, beside the config that the light client has found. */
 import type { ClusterJson, HealthJson, MemberJson } from '../../api/formats/json-types.ts';
-import { attempt } from '../../base/attempt.ts';
-import { Failure } from '../../base/failure.ts';
 import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { expiryRemedy } from '../../orderer/host/certificate-expiry.ts';
 import { type ChainSurvey, surveyGiven, widenSurvey } from '../client/chain-survey.ts';
 import { findExpiredCertificate } from '../client/expired-certificates.ts';
 import { findResponders, type Responder, urlsOf } from '../client/responders.ts';
 import { fetchCluster, fetchHealth, fetchJson, notReadyReasons } from '../network/health.ts';
-import { apiUrl, findNetwork, inChannelOf, networkHome } from '../network/home.ts';
+import { inChannelOf } from '../network/home.ts';
 import type { Providers } from '../supervisor/orderer-state.ts';
 
 /** Readiness shown for a failed check of `/readyz`. The first failed one of this list counts. */
@@ -24,36 +21,38 @@ const readinessByCheck = {
   progress: 'stalled',
 } as const;
 
-/** What an orderer reports about its disk and its files. Earlier versions report none of it. */
-type LocalState = Pick<ClusterJson, 'disk' | 'certificateExpires' | 'clientsDigest' | 'warnings'>;
+/** The members of an orderer's report that are shown as they are. Earlier versions lack some. */
+const passedOn = [
+  'fastPath',
+  'strictBlocks',
+  'hardened',
+  'proofs',
+  'faultModel',
+  'counter',
+  'disk',
+  'certificateExpires',
+  'clientsDigest',
+  'warnings',
+] as const;
 
-type ReachableOrderer = Pick<
+export type ReachableOrderer = Pick<
   ClusterJson,
-  | 'role'
-  | 'view'
-  | 'transactionsPerSecond'
-  | 'fastPath'
-  | 'strictBlocks'
-  | 'hardened'
-  | 'proofs'
-  | 'faultModel'
-  | 'counter'
-> &
-  LocalState & {
-    /** The failed checks, if it is not ready. */
-    readonly why?: string;
-    readonly failedChecks?: readonly string[];
-    readonly id: number;
-    /** Of its program, and of the protocol between orderers. */
-    readonly version: string;
-    readonly protocol: number;
-    readonly height: string;
-    readonly providers?: Providers;
-    readonly readiness:
-      | 'ready'
-      | 'not ready'
-      | (typeof readinessByCheck)[keyof typeof readinessByCheck];
-  };
+  'role' | 'view' | 'transactionsPerSecond' | (typeof passedOn)[number]
+> & {
+  /** The failed checks, if it is not ready. */
+  readonly why?: string;
+  readonly failedChecks?: readonly string[];
+  readonly id: number;
+  /** Of its program, and of the protocol between orderers. */
+  readonly version: string;
+  readonly protocol: number;
+  readonly height: string;
+  readonly providers?: Providers;
+  readonly readiness:
+    | 'ready'
+    | 'not ready'
+    | (typeof readinessByCheck)[keyof typeof readinessByCheck];
+};
 
 /**
  * `lag`: number of blocks behind the height that b+1 orderers report. `not asked`: it is connected to
@@ -68,8 +67,12 @@ export type OrdererStatus =
       readonly why?: string;
     };
 
+export const isReachable = (state: OrdererStatus) => 'role' in state;
+
 export type NetworkStatus = {
   readonly states: readonly OrdererStatus[];
+  /** Of the orderers that respond, by their numbers. */
+  readonly answers: ReadonlyMap<number, { readonly url: string; readonly health: HealthJson }>;
   /** Undefined if no orderer shows a valid one. */
   readonly config?: ChannelConfig | undefined;
   readonly survey?: ChainSurvey | undefined;
@@ -80,13 +83,8 @@ export type NetworkStatus = {
 };
 
 /** Queries the orderers at these URLs, and the other members. Throws if none of them responds. */
-export async function fetchNetworkStatus(
-  urls: readonly string[],
-  { withReasons = false } = {},
-): Promise<NetworkStatus> {
-  await Promise.any(urls.map((url) => fetchCluster(url))).catch(async (error) => {
-    throw (await explainExpiries(urls)) ?? error;
-  });
+export async function fetchNetworkStatus(urls: readonly string[]): Promise<NetworkStatus> {
+  await Promise.any(urls.map((url) => fetchCluster(url)));
   // The status is needed most when something is broken, so it does without a config if it must.
   const found = await surveyGiven(urls).then(widenSurvey, ({ message }: Error) => ({
     config: undefined,
@@ -102,10 +100,14 @@ export async function fetchNetworkStatus(
   const responders = config
     ? await findResponders(urls, config, false)
     : (await Promise.all(urls.map(askUnverified))).flat();
-  const reports = await Promise.all(
-    responders.map((each) => fetchOrdererStatus(each, withReasons)),
-  );
-  const reachable = reports.filter((state) => !!state);
+  const answers = new Map<number, { readonly url: string; readonly health: HealthJson }>();
+  const fetchStatus = async (responder: Responder) => {
+    const health = await fetchHealth(responder.url);
+    if (health === undefined) return [];
+    answers.set(responder.id, { url: responder.url, health });
+    return toStatus(responder, health);
+  };
+  const reachable = (await Promise.all(responders.map(fetchStatus))).flat();
   // A config that is in doubt may be an old one, in which all orderers were trusted.
   const witnessCount = Math.min(
     Math.max(1 + (config?.faultModel.b ?? 0), doubt ? witnessesAmong(new Set(urls).size) : 0),
@@ -125,34 +127,17 @@ export async function fetchNetworkStatus(
       return connected && !(endpoint && asked.includes(inChannelOf(urls[0]!, endpoint)));
     });
     if (elsewhere.length >= witnessCount) return { id, readiness: 'not asked' };
-    const why = withReasons && asked[0] && (await findExpiredCertificate(asked[0]));
+    const why = asked[0] && (await findExpiredCertificate(asked[0]));
     return { id, readiness: 'unreachable', ...(why && { why }) };
   };
   const states = await Promise.all((config?.consenters ?? responders).map(toState));
-  return { states, config, doubt, witnessCount, survey: found.config && found };
+  return { states, answers, config, doubt, witnessCount, survey: found.config && found };
 }
 
-/** For the case that no orderer responds. Undefined if no certificate has expired. */
-async function explainExpiries(urls: readonly string[]): Promise<Failure | undefined> {
-  const network = attempt(() => findNetwork(networkHome()));
-  const describe = async (url: string): Promise<string[]> => {
-    const why = await findExpiredCertificate(url);
-    if (why === undefined) return [];
-    const id = network?.orderers.find((id) => inChannelOf(url, apiUrl(network, id)) === url);
-    return [`${id === undefined ? 'An orderer' : `Orderer ${id}`} cannot be asked: ${why}.`];
-  };
-  const lines = (await Promise.all(urls.map(describe))).flat();
-  return lines.length > 0
-    ? new Failure('unreachable', [...lines, expiryRemedy].join('\n'))
-    : undefined;
-}
-
-async function fetchOrdererStatus(
+async function toStatus(
   { id, url, cluster }: Responder,
-  withReasons: boolean,
-): Promise<ReachableOrderer | undefined> {
-  const health = await fetchHealth(url);
-  if (health === undefined) return undefined;
+  health: HealthJson,
+): Promise<ReachableOrderer> {
   const { members, role, view, transactionsPerSecond } = cluster;
   const own: Partial<MemberJson> = members.find((member) => member.id === id) ?? {};
   // Version 0.1 does not list versions, and uses protocol 1.
@@ -160,27 +145,18 @@ async function fetchOrdererStatus(
   // Version 0.4 calls itself 0.3.0. It has protocol 10, and version 0.3 has protocol 8.
   const version = reported === '0.3.0' && protocol === 10 ? '0.4.0' : reported;
   const readiness = readinessOf(health);
-  const { fastPath, strictBlocks, hardened, proofs, faultModel, counter } = cluster;
-  const { disk, certificateExpires, clientsDigest, warnings } = cluster;
   const peers = members.filter((member) => member.connected && member.id !== id);
   const providers = Object.fromEntries(peers.map((peer) => [peer.id, peer.provider]));
-  const why = withReasons && readiness !== 'ready' ? notReadyReasons(health) : '';
+  const why = readiness === 'ready' ? '' : notReadyReasons(health);
   const failedChecks = Object.keys(health.checks).filter(
     (name) => health.checks[name]!.status === 'fail',
   );
   return {
     ...{ id, role, view, height, transactionsPerSecond, version, protocol, readiness, providers },
     ...(why && { why, failedChecks }),
-    ...(fastPath !== undefined && { fastPath }),
-    ...(strictBlocks !== undefined && { strictBlocks }),
-    ...(hardened !== undefined && { hardened }),
-    ...(proofs !== undefined && { proofs }),
-    ...(faultModel && { faultModel }),
-    ...(counter && { counter }),
-    ...(disk && { disk }),
-    ...(certificateExpires && { certificateExpires }),
-    ...(clientsDigest && { clientsDigest }),
-    ...(warnings && { warnings }),
+    ...Object.fromEntries(
+      passedOn.flatMap((name) => (name in cluster ? [[name, cluster[name]]] : [])),
+    ),
   };
 }
 

@@ -86,7 +86,9 @@ export function readinessChecks({
   ).length;
   // Only a quorum of the others can begin the epoch in which they vote again.
   const isRestartNeeded = n - recoveringCount < quorum;
-  const command = `verbatim ${config.fabricConfig === undefined ? '' : 'fabric '}network restart`;
+  const command = config.consortium
+    ? 'verbatim consortium propose restart'
+    : `verbatim ${config.fabricConfig === undefined ? '' : 'fabric '}network restart`;
   const recoveryHint = isRestartNeeded
     ? `it may have lost votes, as have too many others: \`${command}\` continues`
     : `it may have lost votes, and ${epochs.recoveryWait}`;

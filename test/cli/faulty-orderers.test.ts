@@ -9,10 +9,11 @@ import { verifyChain } from '../../cli/client/block-source.ts';
 import { findRoot } from '../../cli/client/chain-survey.ts';
 import { requestFailure } from '../../cli/client/connection.ts';
 import { openClient, openSubmittingClient } from '../../cli/client/readers.ts';
-import { isOrdering } from '../../cli/client/status-report.ts';
 import { submitInputs } from '../../cli/client/submit-inputs.ts';
 import { requestTimeoutMs } from '../../cli/network/health.ts';
+import { isOrdering } from '../../cli/status/diagnosis.ts';
 import { fetchNetworkStatus } from '../../cli/status/orderer-states.ts';
+import { observe } from '../../cli/status/report.ts';
 import { ProblemError } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { concat, toUtf8 } from '../../ledger/protobuf.ts';
@@ -169,7 +170,7 @@ t.test('config: an old one in which all were trusted makes no liar trusted', asy
   const { urls, handlers } = await mockOrderers(t, [old, chain, chain, chain]);
   t.match(await fetchConfig(urls.slice(0, 1)), { block: 1 });
   for (const url of urls.slice(1)) handlers.delete(url);
-  t.notOk(isOrdering(await fetchNetworkStatus(urls)));
+  t.notOk(isOrdering(observe(await fetchNetworkStatus(urls))));
 });
 
 t.test('block 0: the one orderer with a fast link does not choose it', async (t) => {

@@ -1,8 +1,8 @@
 import t from 'tap';
 import type { Check } from '../../api/port.ts';
-import { statusNotes } from '../../cli/client/status-report.ts';
 import { fetchHealth, notReadyReasons } from '../../cli/network/health.ts';
 import { fetchNetworkStatus } from '../../cli/status/orderer-states.ts';
+import { describeStatus } from '../../cli/status/report.ts';
 import { mockOrderers, urlOf } from '../client/mock-orderers.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { TwinChain } from '../support/twin-chain.ts';
@@ -31,14 +31,34 @@ t.test('status: queries every orderer of the channel, even if only one URL is gi
       ];
   }
   const common = { view: '0', transactionsPerSecond: 0.5, version: '0.0.0-test', protocol: 1 };
+  const failed = (name: string) => ({
+    why: `agreement: bad, ${name}: bad`,
+    failedChecks: ['agreement', name],
+  });
   const withoutProviders = (found: readonly object[]) =>
     found.map((state) =>
       Object.fromEntries(Object.entries(state).filter(([name]) => name !== 'providers')),
     );
   const states = [
     { ...common, id: 1, role: 'primary', height: '9', lag: '0', readiness: 'ready' },
-    { ...common, id: 2, role: 'backup', height: '8', lag: '0', readiness: 'catching up' },
-    { ...common, id: 3, role: 'backup', height: '7', lag: '1', readiness: 'recovering' },
+    {
+      ...common,
+      id: 2,
+      role: 'backup',
+      height: '8',
+      lag: '0',
+      readiness: 'catching up',
+      ...failed('lag'),
+    },
+    {
+      ...common,
+      id: 3,
+      role: 'backup',
+      height: '7',
+      lag: '1',
+      readiness: 'recovering',
+      ...failed('recovering'),
+    },
     { id: 4, readiness: 'unreachable' },
   ];
   t.strictSame(withoutProviders(await fetchOrdererStates([urls[1]!])), states);
@@ -70,15 +90,13 @@ t.test(
       self: 1,
       members: members.map((member) => ({ ...member, endpoint: '', connected: member.id !== 4 })),
     };
-    const states = await fetchOrdererStates([url]);
+    const status = await fetchNetworkStatus([url]);
     t.strictSame(
-      states.map(({ readiness }) => readiness),
+      status.states.map(({ readiness }) => readiness),
       ['ready', 'not asked', 'not asked', 'unreachable'],
     );
-    t.match(statusNotes({ states, witnessCount: 1 }, Date.now()), [
-      /^Orderer 4 does not respond/,
-      /^The orderers 2, 3 were not asked.* VERBATIM_API/,
-    ]);
+    const lines = await describeStatus(status);
+    t.match(lines.join('\n'), /Orderer 4 did not respond.*Orderers 2 and 3 have no URL/s);
   },
 );
 
@@ -101,7 +119,7 @@ t.test(
       status.states,
       [1, 2, 3, 4].map((id) => ({ id, lag: /^0$/ })),
     );
-    t.match(statusNotes(status, 0), [/stopped: too few/]);
+    t.match(await describeStatus(status), [/^Ordering has stopped/]);
     lie(1, /readyz/, () => Response.json({ status: 'fail', checks: null }));
     t.match(await fetchOrdererStates(urls), [
       { readiness: 'unreachable' },

@@ -14,6 +14,7 @@ import { readSettings, settingsFile, writeJson } from '../../cli/network/orderer
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import { type Credentials, createFetch } from '../../client/credentials.ts';
+import { advised } from '../networks/advice.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { startNetwork } from '../networks/network.ts';
 import { operationsPort } from '../networks/operations-port.ts';
@@ -102,7 +103,7 @@ t.test(
     await once(mock, 'listening');
     const { port } = mock.address() as AddressInfo;
     const VERBATIM_API = [...network.orderers.map(urlOf), `127.0.0.1:${port}`].join();
-    t.match(Object.values(await run('status', { VERBATIM_API })).join(), 'network clients renew');
+    const renew = await advised(() => run('status', { VERBATIM_API }), 'network clients renew');
     t.strictSame([...received], ['Bearer vbt_earlier']);
 
     const description = readFileSync(join(home, 'network.json'), 'utf8');
@@ -114,7 +115,7 @@ t.test(
     save('network.json', description);
     t.equal(readOwn(), 'vbt_earlier');
 
-    t.match(await run('network clients renew'), { code: 0 });
+    t.match(await run(renew.join(' ')), { code: 0 });
     received.clear();
     const status = await run('status', { VERBATIM_API });
     t.match(status.stdout, /(^\d .* ready\n){4}/m);

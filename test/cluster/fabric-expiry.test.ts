@@ -130,20 +130,20 @@ t.test('fabric expiry: the status announces it, with orderer, date and remedy', 
   t.match(await run('network'), { code: 0 });
   const { code, stdout } = await run('network', 'status');
   t.equal(code, 0);
-  const end = `expires on ${new Date(soonMs).toUTCString()} .*Replace its files.*Expired certificates`;
   for (const subject of [
-    'Orderer 3: The identity',
-    'Orderer 3: The TLS',
+    'Orderer 3 has a warning: "The identity',
+    'Orderer 3 has a warning: "The TLS',
     'The identity of the administrator',
   ])
-    t.match(stdout, new RegExp(`^${subject}.* ${end}`, 'm'));
+    t.match(stdout, new RegExp(`${subject}.* expires on ${new Date(soonMs).toUTCString()}`));
+  t.match(stdout, /Replace its files.*Expired certificates/);
 });
 
 t.test('fabric expiry: afterwards, the status has the date and the remedy', async (t) => {
   await run('network', 'down');
   t.match(await run('network', 'status'), {
     code: 1,
-    stdout: /1, 2, 3, 4 do not respond/,
+    stdout: /1, 2, 3 and 4 did not respond/,
   });
   expire();
   await stopAndSetRecovery(true);
@@ -156,8 +156,7 @@ t.test('fabric expiry: afterwards, the status has the date and the remedy', asyn
   t.match(
     stdout,
     new RegExp(
-      `^Orderer 3 cannot be asked: .* expired at ${new Date(pastMs).toJSON()}. Replace its files`,
-      'm',
+      `cannot be asked.* expired at ${new Date(pastMs).toJSON()}.*\nNext step: replace its files`,
     ),
   );
   t.match(

@@ -46,7 +46,7 @@ t.test(
       stderr: /1 of 3.*Orderer 1 .*unreachable/s,
     });
     t.match(await fabric('status'), {
-      stdout: /Fault model: hybrid.*user of their orderer.*2, 3/s,
+      stdout: /Fault model: hybrid.*Orderers 2 and 3 have a counter that runs as the user/s,
     });
     t.match(await run('fabric', 'orderer', 'fault-model', 'crash'), {
       code: 1,

@@ -42,7 +42,7 @@ async function recoverWithNewInstance(t: Test, id: number): Promise<void> {
 
 t.test('hybrid: the status says what the counters protect against', async (t) => {
   const notes =
-    /hybrid\. It tolerates 1 of 3 .* not against root .*\n.* user of their orderer.*: 1, 2, 3\./;
+    /hybrid\. It tolerates 1 of 3 .* not against root .*Orderers 1, 2 and 3 have a counter that runs as the user/s;
   t.match(await succeed(t, 'status'), notes);
   t.match(await succeed(t, 'network status'), notes);
 });

@@ -6,6 +6,7 @@ import { auditNetwork } from '../../bench/rest/audit.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
+import { advised } from '../networks/advice.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { startNetwork } from '../networks/network.ts';
 
@@ -23,7 +24,8 @@ t.test('network restart: replaces lost orderers when the others are no quorum', 
   t.match(await run('network', 'up'), { code: 3, stderr: command });
   t.match(await run('network', 'replace', '3'), { code: 1, stderr: command });
   t.match(await run('network', 'restart'), { code: 3, stderr: command });
-  t.match(await run('network', 'restart', '--replace', '3', '4'), { code: 0 });
+  const restart = await advised(() => run('status'), 'network restart --replace');
+  t.match(await run(...restart), { code: 0 });
   t.match(await client.transaction(before.id), { block: before.block });
   const after = await client.submitData(Buffer.from('after'));
   await auditNetwork(network, [before.id, after.id]);

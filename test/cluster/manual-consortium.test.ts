@@ -2,6 +2,7 @@
 import { copyFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { advised } from '../networks/advice.ts';
 import { untilReady } from '../networks/consortium.ts';
 import { type Machine, skipReason } from '../networks/machines.ts';
 import { readShellBlocks } from '../networks/manual-pages.ts';
@@ -111,9 +112,8 @@ t.test(
     // The new config that delta causes must not void the approvals.
     await rekeyUnderApplications(t, delta);
     await paste('Remove a member', 2, gamma);
-    const status = 'for i in {1..20}; do verbatim status | grep "was removed" && break; done';
-    t.match(await run(delta, status), /^delta.*removed in block/);
-    await run(delta, 'verbatim stop');
+    const stop = await advised(() => delta.run('verbatim status'), 'consortium stop');
+    await run(delta, `verbatim ${stop.join(' ')}`);
     await requireOrdering(t, alpha, 4, 'without delta');
 
     await paste('Move or rekey your orderer', 1, beta);
@@ -125,15 +125,15 @@ t.test(
 
     await Promise.all([moved.lose(), gamma.lose()]);
     const lost = [await newServerOf(beta, 2), await newServerOf(gamma, 3)];
-    await paste('Restart', 1, ...lost);
+    await paste('Chain restart', 1, ...lost);
     for (const each of lost) send(each, alpha, `${each.name}.card`);
-    await paste('Restart', 2, alpha);
-    await paste('Restart', 3, ...lost);
-    t.match(await paste('Restart', 4, alpha, epsilon, alpha), /ready/);
+    await paste('Chain restart', 2, alpha);
+    await paste('Chain restart', 3, ...lost);
+    t.match(await paste('Chain restart', 4, alpha, epsilon, alpha), /ready/);
     await approve(alpha, epsilon);
-    await paste('Restart', 3, lost[0]!);
-    await paste('Restart', 5, alpha, epsilon);
-    await paste('Restart', 6, ...lost);
+    await paste('Chain restart', 3, lost[0]!);
+    await paste('Chain restart', 5, alpha, epsilon);
+    await paste('Chain restart', 6, ...lost);
     await requireOrdering(t, lost[1]!, 4, 'after the restart');
     t.match(await run(lost[1]!, `verbatim get tx ${firstId} --data`), /^hello/, 'with its history');
     t.strictSame([...unused], [], 'each block of the page was run');

@@ -2,7 +2,9 @@
  * Takes the shell blocks from the manual, and runs each on the machine that the text names. Between
  * them, it gives the commands the wrong conditions that they must detect.
  */
+
 import t, { type Test } from 'tap';
+import { advisedLine } from '../networks/advice.ts';
 import {
   type Machine,
   outputOn,
@@ -110,7 +112,7 @@ async function checkFolderCommands(t: Test, site: Site): Promise<void> {
     `verbatim start --home ${folder2} > start.log 2>&1 & ${probe}; kill -INT $!; wait`,
   );
   t.match(await machine.run(filesOfRoot), { stdout: /^$/ }, 'root has left no files');
-  await machine.run('systemctl start verbatim-orderer@2');
+  await machine.run(await advisedLine(() => atAdministrator(site, 'status'), 'systemctl start'));
   await site.untilReady();
 }
 
@@ -245,7 +247,7 @@ async function backUpAndRestore(t: Test, site: Site): Promise<void> {
   site.move('orderer3.backup', await loseMachine(site, 3), site.orderer(3));
   await onEach((id, machine) => site.pasteOn(machine, id, heading, 2));
   await site.paste('Without ssh or systemd');
-  const { stderr } = await site.paste('Restart');
+  const { stderr } = await site.paste('Chain restart');
   t.match(stderr, /Their transactions are lost/);
   await requireOrdering(t, site, 'after all were restored');
 }

@@ -30,6 +30,7 @@ import {
 } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
+import { advised } from '../networks/advice.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { reservePlace } from '../networks/network.ts';
 
@@ -82,7 +83,8 @@ t.test('channels add: creates a channel, and joins an orderer that was down', as
   await supervisor.launch([3]);
   while ((await supervisor.state(3)).state !== 'not joined') await sleep(50);
   t.match(await run('network status'), { code: 1, stdout: /^3 .*channel trade: not joined/m });
-  t.match(await succeed(t, 'network channels add trade'), 'orderers 1, 2, 3.');
+  const again = await advised(() => run('status'), 'network channels add');
+  t.match(await succeed(t, again.join(' ')), 'orderers 1, 2, 3.');
   t.strictSame(readFileSync(channelFile(home, 'trade')), genesis);
   t.match(JSON.parse(await succeed(t, 'network channels list --json')), [
     { name: 'main' },

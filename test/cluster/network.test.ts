@@ -91,7 +91,7 @@ t.test('network: the chain continues after a crash, and after a restart', async 
   t.match(receiptOutput, /block 2, index 0/, 'the others continue');
   t.match(await run('network logs 2'), /"orderer":1,.*"reason":"[^"]*not connected"/);
   const status = await verbatim(['network', 'status'], environment);
-  const warning = /^1 +stopped(?:.|\n)*no connection to 1;.*one more/m;
+  const warning = /^1 +stopped.*one more fails\. Orderer 1 did not respond/ms;
   t.match(status, { code: 1, stdout: warning });
 
   t.match(await run('network up'), /^Ready: 1$/m);

@@ -1,7 +1,6 @@
 /** Old copies of three orderers vote again while the intact one is down: there are two chains. */
 
 import { renameSync, rmSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
@@ -10,6 +9,7 @@ import { Client } from '../../client/client.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { startNetwork } from '../networks/network.ts';
 import { copyLiveFolder } from '../support/live-copy.ts';
+import { until } from '../support/until.ts';
 
 const network = await startNetwork(t, { writers: 'anyone' });
 const clientOf = (id: number) => new Client({ orderers: [apiUrl(network, id)] });
@@ -39,12 +39,7 @@ t.test('two chains: the intact orderer reports the conflict, and serves its bloc
   const after = await submit(1, 10);
   renameSync(`${intact}.away`, intact);
   await run('network', 'up');
-  for (
-    let i = 0;
-    i < 300 && !(await run('network', 'status')).stdout.includes('another block');
-    i++
-  )
-    await sleep(200);
+  await until(async () => (await run('network', 'status')).stdout.includes('another block'));
   t.match(await run('network', 'status'), { stdout: /certified another block \d+/ });
   t.ok(supervise(network).isRunning(4));
   t.match(await clientOf(4).transaction(lost[0]!), { status: 'certified' });

@@ -154,7 +154,7 @@ t.test('upgrade: later settings are switched on after the last orderer', async (
   }
   await restart(4, ordererProgram);
   const { stdout: status } = await verbatim(['status'], environment);
-  t.equal(/lacks the setting .*hardened=true/.test(status), gates.length > 0, status);
+  t.equal(/lacks the setting .*hardened=true/s.test(status), gates.length > 0, status);
   for (const [setting] of gates.toReversed()) {
     t.match(await switchSetting(setting, true), {
       code: 0,

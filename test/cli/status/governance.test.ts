@@ -2,7 +2,7 @@
 import t from 'tap';
 import { findOwnAnchor, saveOwnAnchor } from '../../../cli/client/anchors.ts';
 import { surveyGiven } from '../../../cli/client/chain-survey.ts';
-import { governanceNotes } from '../../../cli/status/governance.ts';
+import { describeGovernance, findDifferentChannels } from '../../../cli/status/governance.ts';
 import { rootOf } from '../../../client/light/configs.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { foundedBlocks } from '../../../ledger/consortium/history.ts';
@@ -51,11 +51,12 @@ t.test('status: shows members, approvals, and a channel that lacks a change', as
         init,
       ),
     );
-  const notes = (await governanceNotes(await surveyGiven(urls))).join('\n');
+  const survey = await surveyGiven(urls);
+  const notes = describeGovernance(survey.config).join('\n');
   t.match(notes, /3 of these 4 members decide:\n {2}alpha: key \w{40}, orderer 1/);
   t.match(notes, /Block 1, .*: Approved by alpha, beta, gamma \(.*\n {2}Adds the channel trade/);
   t.match(notes, /Block 2, .*: Own change by delta/);
-  t.match(notes, /trade differs from main.*: delta\./);
+  t.match(await findDifferentChannels(survey), [{ text: /differ from main .* of delta: trade\./ }]);
 });
 
 t.test(
