@@ -62,7 +62,8 @@ const networkCommand = ({ kind }: Site): string =>
   kind === 'fabric' ? 'fabric network' : 'network';
 
 /** The start of a local network also starts its counters, and joins its orderers to their channels. */
-export const startLocal = (site: Site): string => run(site, `${networkCommand(site)} up`);
+export const startLocal = (site: Site): string =>
+  run(site, site.kind === 'consortium' ? 'consortium join' : `${networkCommand(site)} up`);
 
 /** What is left besides the orderers that do not respond. */
 type Remainder = 'quorum' | 'minority' | 'none';

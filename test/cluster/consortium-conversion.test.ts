@@ -126,8 +126,11 @@ async function restartHalfConverted(t: Test, file: string): Promise<void> {
   const anchorFlags = anchors.flatMap((each) => ['--anchor', each]);
   for (const server of three) await server.require(['approve', restart, '--yes', ...anchorFlags]);
   for (const server of servers) await server.require(['apply', restart]);
+  const authorities = join(folder, 'authorities.pem');
+  writeFileSync(authorities, servers.map(({ home }) => readTextFile(caFile(home))).join(''));
   const owner = {
     VERBATIM_HOME: home,
+    VERBATIM_CA: authorities,
     VERBATIM_API: servers.map(({ url }) => url).join(),
     VERBATIM_TOKEN: token.trim(),
   };

@@ -86,6 +86,6 @@ export function lossFailure(losses: readonly Loss[], hasChanged: boolean): Failu
   const flag = ['--accept-loss', ...(ids.has(undefined) ? [] : ids)].join(' ');
   return new Failure(
     'unverified',
-    `The restart cannot keep all that may have been answered. ${describeChanges(hasChanged)} Remove the cause if that is possible (docs/backup.md, "Restart"), or go on with ${flag}.`,
+    `The restart cannot keep all that may have been answered. ${describeChanges(hasChanged)} Remove the cause if that is possible (docs/backup.md, "Chain restart"), or go on with ${flag}.`,
   );
 }
