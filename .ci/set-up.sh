@@ -51,7 +51,7 @@ set_up() {
     # has no service, unlike `zookeeperd`. Java compiles the driver of Curator.
     packages+=(zookeeper zookeeper-bin python3-kazoo python3-pure-sasl libcurator-recipes-java libslf4j-java default-jdk-headless)
     # The dashboard, proxies and monitoring, and the machines of the manual.
-    packages+=(chromium fonts-dejavu-core haproxy nginx prometheus openssh-server openssh-client)
+    packages+=(chromium fonts-dejavu-core haproxy nginx prometheus openssh-server openssh-client sudo)
     # A verifier of proofs that others have written.
     packages+=(golang-golang-x-mod-dev)
   fi

@@ -5,7 +5,7 @@ target=$1
 mkdir "$target"
 # Without the tools for development, and those that compile an installed package.
 packages=$(node -p '
-  const tools = /\/(@swc|@?esbuild|node-addon-api|node-api-headers)(\/|$)/;
+  const tools = /\/(@swc|esbuild-wasm|node-addon-api|node-api-headers)(\/|$)/;
   Object.entries(require("./package-lock.json").packages)
     .filter(([path, { dev }]) => path !== "" && !dev && !tools.test(path) && fs.existsSync(path))
     .map(([path]) => path)
