@@ -55,7 +55,13 @@ export const causes: Readonly<Record<string, Cause>> = {
     text: 'did not respond',
     step(seen, ids) {
       const left = lacksQuorum(seen, ['unreachable', 'recovering']) ? 'minority' : 'quorum';
-      return bringBack(seen.site, ids, ids.length === seen.reports.length ? 'none' : left);
+      // Fabric's peers accept a restart block only if a quorum of orderers has signed it.
+      const needed = seen.site.kind === 'fabric' ? seen.quorum : 1;
+      return bringBack(
+        seen.site,
+        ids,
+        seen.reports.length - ids.length < needed ? 'too few' : left,
+      );
     },
   },
   'not joined': { text: 'has not joined the channel', step: ({ site }) => startLocal(site) },

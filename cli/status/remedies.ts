@@ -65,13 +65,13 @@ const networkCommand = ({ kind }: Site): string =>
 export const startLocal = (site: Site): string =>
   run(site, site.kind === 'consortium' ? 'consortium join' : `${networkCommand(site)} up`);
 
-/** What is left besides the orderers that do not respond. */
-type Remainder = 'quorum' | 'minority' | 'none';
+/** What is left besides the orderers that do not respond: a quorum, enough for a chain restart, or too few for that. */
+type Remainder = 'quorum' | 'minority' | 'too few';
 
 export function bringBack(site: Site, ids: readonly number[], left: Remainder): string {
   const { kind, folderOf } = site;
   const lastResort =
-    left === 'none'
+    left === 'too few'
       ? 'restore a backup (docs/backup.md, "Restore")'
       : replaceLost(site, ids, left === 'quorum');
   if (folderOf)
@@ -83,7 +83,8 @@ export function bringBack(site: Site, ids: readonly number[], left: Remainder): 
     owner: `start orderer ${ids[0]} on its machine, such as with \`systemctl start ${unitName(ids[0]!)}\``,
     fabric: `start orderer ${ids[0]} on its machine`,
   }[kind];
-  const condition = left === 'none' ? 'all disks are lost' : 'its disk is lost and has no backup';
+  const condition =
+    left === 'too few' ? 'all those disks are lost' : 'its disk is lost and has no backup';
   return `${start}. If it runs already, check its address and the firewall.\nOnly if ${condition}, ${lastResort}`;
 }
 
@@ -111,7 +112,7 @@ function replaceLost(site: Site, ids: readonly number[], hasQuorum: boolean): st
 export function restartChain(site: Site, cards = ''): string {
   if (site.kind !== 'consortium')
     return `${run(site, `${networkCommand(site)} restart`)} (docs/backup.md, "Chain restart")`;
-  return `${run(site, `consortium propose restart${cards} > p`)}, unless another member has done so (docs/consortium.md, "Chain restart")`;
+  return `${run(site, `consortium propose restart${cards} > p`)}. If a member has proposed a chain restart already, go on with that file instead (docs/consortium.md, "Chain restart")`;
 }
 
 export const hardenChannel = (site: Site, channel: string | undefined): string =>
@@ -129,7 +130,7 @@ export const renewToken = (site: Site): string =>
 export const freeDisk = (site: Site): string =>
   site.kind === 'fabric'
     ? 'enlarge the disk'
-    : `enlarge the disk, or ${run(site, 'network limit <gigabytes>')} (docs/operations.md, "Pruning")`;
+    : `enlarge the disk, or ${run(site, 'network limit <gigabytes>')}, which deletes the oldest blocks for good (docs/operations.md, "Pruning")`;
 
 export const renewCertificate =
   'replace its files with a renewed one; the orderer reads them while it runs (docs/operations.md, "Expired certificates")';

@@ -1,7 +1,7 @@
 /** Operators on a bad day do only what `status` says, and their networks order again. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { channelFolder, ordererFolder, restUrl } from '../../cli/fabric/home.ts';
@@ -17,6 +17,8 @@ import { until } from '../support/until.ts';
 /** The arguments of an advised command, with values in place of its placeholders and example files. */
 const filled = (args: readonly string[], values: Readonly<Record<string, string>>): string[] =>
   args.map((each) => values[each] ?? each);
+
+t.jobs = 2;
 
 t.test('advice: an owner loses a process, a disk, and then two journals', async (t) => {
   const { home, environment } = await reservePlace(t);
@@ -41,7 +43,7 @@ t.test('advice: an owner loses a process, a disk, and then two journals', async 
 
   await run('network', 'down');
   for (const id of [1, 2]) rmSync(join(home, `orderer${id}/journal`), { recursive: true });
-  await run(...(await advised(status, 'network up')));
+  await run(...(await advised(() => run('network', 'status'), 'network up')));
   await follow(await advised(status, 'network restart'));
 });
 
@@ -61,13 +63,10 @@ t.test('advice: a disk is nearly full', { skip: skipReason() }, async (t) => {
   const limit = filled(await advised(() => run('status'), 'network limit'), {
     '<gigabytes>': '0.1',
   });
-  // Pruning is for good, so the command names the setting that allows it, and does not set it.
-  const [, consent] = /`verbatim (network settings [^`]+)`/.exec((await run(...limit)).stderr)!;
-  t.match(await run(...consent!.split(' ')), { code: 0 });
-  t.match(await run(...limit), { code: 0 });
+  t.match(await run(...limit), { code: 0, stdout: 'at most 0.1 GB' });
 });
 
-t.test("advice: Fabric's operator loses a process, a disk, two disks, and journals", async (t) => {
+t.test("advice: Fabric's operator loses a process, a disk, and journals", async (t) => {
   const { home, network, run, fabric, submit } = await startFabricNetwork(t);
   const status = () => fabric('status');
   async function follow(args: string[], ...consent: string[]): Promise<void> {
@@ -75,11 +74,15 @@ t.test("advice: Fabric's operator loses a process, a disk, two disks, and journa
     await until(async () => /4 of 4 orderers say .*\n$/.test((await status()).stdout));
     t.match(await submit(1), /^block/);
   }
-  async function lose(...ids: number[]): Promise<void> {
-    for (const id of ids) {
-      await fabric('kill', `${id}`);
-      rmSync(ordererFolder(home, id), { recursive: true });
-    }
+  async function lose(id: number): Promise<void> {
+    await fabric('kill', `${id}`);
+    rmSync(ordererFolder(home, id), { recursive: true });
+  }
+  async function loseJournals(): Promise<void> {
+    await fabric('down');
+    for (const id of [1, 2])
+      rmSync(join(channelFolder(home, id, 'mychannel'), 'journal'), { recursive: true });
+    await fabric('up');
   }
   const consent = ['--yes', '--without-peers'];
 
@@ -90,6 +93,7 @@ t.test("advice: Fabric's operator loses a process, a disk, two disks, and journa
   await follow(await advised(status, 'fabric orderer hardened'));
 
   // As an earlier version has left it.
+  mkdirSync(join(home, 'client'));
   writeFileSync(join(home, 'client/token'), 'vbt_earlier');
   await fabric('access', 'clients');
   const VERBATIM_API = network.orderers.map((id) => restUrl(network, id)).join();
@@ -99,15 +103,14 @@ t.test("advice: Fabric's operator loses a process, a disk, two disks, and journa
   await lose(4);
   await follow(await advised(status, 'fabric orderer replace'));
 
-  await fabric('down');
-  for (const id of [1, 2])
-    rmSync(join(channelFolder(home, id, 'mychannel'), 'journal'), { recursive: true });
-  await fabric('up');
+  await loseJournals();
   await follow(await advised(status, 'fabric network restart'), ...consent);
 
-  await lose(3, 4);
+  await loseJournals();
+  await lose(4);
   const restart = await advised(status, 'fabric network restart --without');
-  t.match(await run(...restart, ...consent), { code: 0 });
+  t.match(await run(...restart, ...consent), { code: 0, stdout: /config block/ });
+  t.match(await submit(1), /^block/);
 });
 
 t.test('advice: members lose a process, a server, and then two journals', async (t) => {
@@ -142,12 +145,18 @@ t.test('advice: members lose a process, a server, and then two journals', async 
   await loseJournals('.');
   const p = join(folder, 'p');
   writeFileSync(p, await alpha.require(await advised(status, 'consortium propose restart')));
-  await alpha.require(['consortium', 'restart', p, '--yes']);
   // From here on, the output of each command names the next member and its command.
-  const restart = filled(await advised(status, 'consortium restart p'), { p });
-  const members = [moved, gamma, delta, alpha];
-  for (let turn = 0; !/is ready/.test(await members[turn % 4]!.require([...restart, '--yes']));)
+  const members = [alpha, moved, gamma, delta];
+  let turn = 0;
+  while (!/members sign it/.test(await members[turn % 4]!.require(['restart', p, '--yes'])))
     t.ok(++turn < 12);
+  const last = members[turn % 4]!;
+  const again = await advised(() => last.run(['status']), 'consortium restart p');
+  t.match(
+    await last.require(filled(again, { p })),
+    /members sign it/,
+    'a member that lost the thread',
+  );
   for (const server of members) await server.run(['approve', p, '--yes', '--key', server.key]);
   for (const server of members) await server.run(['apply', p]);
   await untilReady(alpha, 4);

@@ -89,7 +89,11 @@ t.test('diagnosis: chooses the command for lost orderers by what is left', async
   );
   t.match(diagnosisOf(sites.localWithLosses, Array(4).fill('unreachable').join(' ')), /restore/);
   t.equal(last(sites.fabricWithLosses, one), 'verbatim fabric orderer replace 4');
-  t.equal(last(sites.fabricWithLosses, two), 'verbatim fabric network restart --without 3 4');
+  t.match(diagnosisOf(sites.fabricWithLosses, two), /restore/);
+  t.equal(
+    last(sites.fabricWithLosses, 'quorum quorum recovering unreachable'),
+    'verbatim fabric network restart --without 4',
+  );
   t.match(last(sites.alpha, one), /^verbatim consortium move delta /);
   t.equal(last(sites.alpha, two), 'verbatim consortium propose restart gamma.card delta.card > p');
 });
