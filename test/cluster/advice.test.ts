@@ -153,7 +153,7 @@ t.test('advice: members lose a process, a server, and then two journals', async 
   const last = members[turn % 4]!;
   const again = await advised(() => last.run(['status']), 'consortium restart p');
   t.match(
-    await last.require(filled(again, { p })),
+    await last.require([...filled(again, { p }), '--yes']),
     /members sign it/,
     'a member that lost the thread',
   );
