@@ -1,4 +1,4 @@
-/** Mutants that break what docs/security.md promises under "Trust": a reader that verifies need not trust an orderer. */
+/** Mutants that break what docs/security.md promises under "Whom you trust": a reader that verifies need not trust an orderer. */
 import type { Mutant } from './mutant.ts';
 
 export const verification: readonly Mutant[] = [

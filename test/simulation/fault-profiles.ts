@@ -274,7 +274,7 @@ export const faultProfiles = {
           proofs: true,
           strictBlocks: true,
           ...(isPruned && prunedSettings),
-          // Without it, a liar can withhold the start of a pruned tree (docs/security.md).
+          // Without it, a liar can withhold the start of a pruned tree (docs/compatibility.md).
           ...(isPruned && faultModel === 'hybrid' && { hardened: true }),
         },
         mode: 'sync',

@@ -40,7 +40,7 @@ export class LogChecker {
   startReading(): void {
     const { eventQueue, orderers, profile } = this.#cluster;
     const random = this.#cluster.random.clients;
-    // In `hybrid` without `hardened`, a liar can withhold the start of a pruned tree (docs/security.md).
+    // In `hybrid` without `hardened`, a liar can withhold the start of a pruned tree (docs/compatibility.md).
     const mayLoseTree =
       profile.faultModel !== 'hybrid' ||
       profile.settings.hardened ||

@@ -248,7 +248,7 @@ function drawShortRun(
     const incidents = drawDisturbances(random, faultModel, n, safetyMs, isPruned);
     const delays = { travelMs: random.pick([0.1, 1, 1, 10]), syncMs: random.pick([0.3, 3]) };
     const features = drawFeatures(random, n, isPruned, [1, 10, 10, 60]);
-    // Without `hardened`, liars and lost ledgers can withhold the start of a pruned tree (docs/security.md).
+    // Without `hardened`, liars and lost ledgers can withhold the start of a pruned tree (docs/compatibility.md).
     const hasLog = strictBlocks && common.otherChain === undefined && random.chance(0.3);
     const isHardened = hasLog && isPruned;
     return {

@@ -313,7 +313,7 @@ async function waitUntilRecovered(
  * view alone, or stayed recovering, each decision could depend on a faulty orderer.
  */
 function areAllVoting({ orderers, config }: SimulatedCluster): boolean {
-  // The limits of docs/security.md.
+  // The limits of docs/performance.md.
   const mayLeaveAlone = ({ faultModel }: ConsensusStatus): boolean =>
     !config.settings.strictBlocks ||
     (faultModel.name === 'hybrid' && orderers.some(({ mustRecover }) => !mustRecover));

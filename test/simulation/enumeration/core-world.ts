@@ -224,7 +224,7 @@ export class CoreWorld implements World {
       throw new Error(`not recovered after ${recoveryMsMax} ms\n  ${cluster.describePositions()}`);
   }
 
-  /** In `hybrid`, a liar can help a replica to leave its view alone (docs/security.md). */
+  /** In `hybrid`, a liar can help a replica to leave its view alone (docs/performance.md). */
   get #areAllVoting(): boolean {
     const cores = this.#cluster.correct.map(({ core }) => core!);
     return cores.every(
