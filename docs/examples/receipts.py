@@ -258,7 +258,7 @@ def verify_receipt(trusted_bytes, receipt):
         and receipt["members"]["configBlock"] == str(config.block)
         and [item["consenter"] for item in signatures]
         == [get_integer(identifier, 1) for identifier, _ in block.signatures],
-        "step 7: a member does not match the blocks",
+        "step 7: a field does not match the blocks",
     )
     time_ms = get_integer(get(block.value, 2), 3)
     proved = {"id": receipt["id"], "block": block.number, "index": index, "timeMs": time_ms}

@@ -200,7 +200,7 @@ func (p policy) openCheckpoint(checkpoint string) tlog.Tree {
 		satisfied[g.name] = count >= g.threshold
 	}
 	require(isSigned && satisfied[p.quorum], "unproven",
-		"the checkpoint lacks the log's signature or a quorum. It is for other members, or cut off, or forged: ",
+		"the checkpoint lacks the log's signature or a quorum. It is for other orderers, or cut off, or forged: ",
 		"`verbatim get policy --for FILE` prints the policy that fits, if there is one")
 	return tree
 }
