@@ -29,6 +29,7 @@ export type PerConsenter = Readonly<Record<string, string>>;
 
 /** The settings written to `orderer.json`; others have their defaults. */
 export type OrdererSettings = {
+  readonly key?: string;
   readonly id: number;
   readonly api: {
     readonly access?: OrdererConfig['api']['access'];

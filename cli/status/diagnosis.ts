@@ -80,7 +80,7 @@ export const causes: Readonly<Record<string, Cause>> = {
   counter: {
     text: 'cannot use the trusted counter',
     step: ({ site }) =>
-      site.folderOf
+      site.hasFiles
         ? startLocal(site)
         : 'start the counter (docs/backup.md, "When a counter fails")',
   },

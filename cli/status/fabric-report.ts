@@ -1,4 +1,5 @@
 /** What `verbatim fabric network status` says below its table, from the answers of the admin ports. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { readPemFiles } from '../../fabric/settings/msp-folder.ts';
@@ -22,8 +23,8 @@ export async function describeFabricStatus(network: FabricNetwork): Promise<stri
   const states = await Promise.all(orderers.map(fetchState));
   const recorded = faultModelIn(network);
   const [model = recorded] = sortByFrequency(states.flatMap(({ faultModel }) => faultModel ?? []));
-  const folderOf = hosts ? undefined : (id: number) => ordererFolder(home, id);
-  const site: Site = { kind: 'fabric', mayChange: true, folderOf };
+  const hasFiles = hosts ? undefined : (id: number) => existsSync(ordererFolder(home, id));
+  const site: Site = { kind: 'fabric', mayChange: true, hasFiles };
   // An orderer that lags may have an earlier config.
   const ready = states.filter(({ state }) => state === 'ready');
   const highest = Math.max(...ready.map(({ height = 0 }) => height));

@@ -3,20 +3,22 @@
  * orderer may lie or be outdated.
  */
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { memberOf } from '../../ledger/config/consortium.ts';
 import { unitName } from '../machine/unit.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { findNetwork, networkHome, ordererHome } from '../network/home.ts';
+import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
 
 /** What the machine on which `status` runs is to the network. */
 export type Site = {
   readonly kind: 'owner' | 'consortium' | 'fabric';
   /** True if the commands that change the network work on this machine. */
   readonly mayChange: boolean;
-  /** The folder of each orderer, if all run on this machine. */
-  readonly folderOf?: ((id: number) => string) | undefined;
+  /** Whether an orderer still has the files that it needs for a start. Defined if all orderers run on this machine. */
+  readonly hasFiles?: ((id: number) => boolean) | undefined;
   /** The orderer of the member whose server this is. */
   readonly own?: number | undefined;
   /** The destination for `ssh` of each orderer, by its number. */
@@ -36,8 +38,13 @@ export function findSite(config: ChannelConfig | undefined, isOwnNetwork: boolea
     return { kind: 'consortium', mayChange: own !== undefined, own, members };
   }
   const network = isOwnNetwork ? attempt(() => findNetwork(home)) : undefined;
-  const folderOf = network && !network.hosts ? (id: number) => ordererHome(home, id) : undefined;
-  return { kind: 'owner', mayChange: network !== undefined, folderOf, ssh: network?.ssh };
+  const hasKey = (id: number) => {
+    const folder = ordererHome(home, id);
+    const settings = attempt(() => readSettingsFile(settingsFile(folder)));
+    return existsSync(resolve(folder, settings?.key ?? 'key.pem'));
+  };
+  const hasFiles = network && !network.hosts ? hasKey : undefined;
+  return { kind: 'owner', mayChange: network !== undefined, hasFiles, ssh: network?.ssh };
 }
 
 /** Such as "1, 2 and 3". */
@@ -69,15 +76,17 @@ export const startLocal = (site: Site): string =>
 type Remainder = 'quorum' | 'minority' | 'too few';
 
 export function bringBack(site: Site, ids: readonly number[], left: Remainder): string {
-  const { kind, folderOf } = site;
+  const { kind, hasFiles } = site;
   const lastResort =
     left === 'too few'
       ? 'restore a backup (docs/backup.md, "Restore")'
       : replaceLost(site, ids, left === 'quorum');
-  if (folderOf)
-    return ids.map(folderOf).some(existsSync)
+  const orRestore =
+    left === 'too few' ? '' : ', or restore a backup (docs/backup.md, "A lost disk")';
+  if (hasFiles)
+    return ids.some(hasFiles)
       ? startLocal(site)
-      : `${lastResort}. ${ids.length > 1 ? 'Their folders are' : 'Its folder is'} missing`;
+      : `${lastResort}${orRestore}. ${ids.length > 1 ? 'Their keys are' : 'Its key is'} missing`;
   const start = {
     consortium: `ask ${enumerate(membersOf(site, ids))} to run \`verbatim consortium join\`, which starts a member's orderer`,
     owner: `start orderer ${ids[0]} on its machine, such as with \`systemctl start ${unitName(ids[0]!)}\``,

@@ -80,6 +80,16 @@ export async function describeStatus(status: NetworkStatus): Promise<string[]> {
       step: 'run `verbatim consortium restart p` with the newest copy of that proposal. It says who is next',
     });
   const reachable = states.filter(isReachable);
+  // The warnings of such an orderer name single files, and copying those would only hide the loss.
+  const lost = reachable.filter(({ id }) => site.hasFiles?.(id) === false);
+  const end = 'end the process that has its folder among its arguments';
+  const [loss] = findingAbout(
+    site,
+    lost,
+    'is still running, but its key is gone from the disk',
+    end,
+  );
+  if (loss) return formatFinding(loss);
   const channel = channelOfUrl([...answers.values()][0]?.url ?? '');
   const unconfirmed = {
     text: `The config is not confirmed: ${doubt?.replace(/\.$/, '')}.`,

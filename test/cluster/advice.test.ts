@@ -5,6 +5,8 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { channelFolder, ordererFolder, restUrl } from '../../cli/fabric/home.ts';
+import { pidFileIn } from '../../cli/machine/launch.ts';
+import { findRunningPid } from '../../cli/machine/processes.ts';
 import { listOrdererFolders } from '../../cli/machine/unit.ts';
 import { startNetwork as startFabricNetwork } from '../fabric/support/cli-network.ts';
 import { advised } from '../networks/advice.ts';
@@ -37,8 +39,11 @@ t.test('advice: an owner loses a process, a disk, and then two journals', async 
   await run('network', 'kill', '2');
   await follow(await advised(status, 'network up'));
 
-  await run('network', 'kill', '4');
+  const pid = findRunningPid(pidFileIn(join(home, 'orderer4')))!;
   rmSync(join(home, 'orderer4'), { recursive: true });
+  mkdirSync(join(home, 'orderer4'));
+  t.match((await status()).stdout, /Orderer 4 is still running.*\nNext step: end the process/);
+  process.kill(pid, 'SIGKILL');
   await follow(await advised(status, 'network replace'));
 
   await run('network', 'down');

@@ -9,14 +9,14 @@ import { root, sources } from '../../support/sources.ts';
 const members = new Map(['alpha', 'beta', 'gamma', 'delta'].map((name, row) => [row + 1, name]));
 const ssh = { 1: 'root@h1', 2: 'root@h2', 3: 'root@h3', 4: 'root@h4' };
 const sites = {
-  local: { kind: 'owner', mayChange: true, folderOf: () => root },
-  localWithLosses: { kind: 'owner', mayChange: true, folderOf: () => join(root, 'missing') },
+  local: { kind: 'owner', mayChange: true, hasFiles: () => true },
+  localWithLosses: { kind: 'owner', mayChange: true, hasFiles: () => false },
   administrator: { kind: 'owner', mayChange: true, ssh },
   reader: { kind: 'owner', mayChange: false },
   alpha: { kind: 'consortium', mayChange: true, own: 1, members },
   application: { kind: 'consortium', mayChange: false, members },
-  fabric: { kind: 'fabric', mayChange: true, folderOf: () => root },
-  fabricWithLosses: { kind: 'fabric', mayChange: true, folderOf: () => join(root, 'missing') },
+  fabric: { kind: 'fabric', mayChange: true, hasFiles: () => true },
+  fabricWithLosses: { kind: 'fabric', mayChange: true, hasFiles: () => false },
 } satisfies Record<string, Site>;
 
 /** Each word has the failures of one orderer, joined by +; a dash is an orderer that is ready. */
