@@ -1,7 +1,7 @@
 /** Our coordination service in a benchmark: gateways on a REST network. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/addresses.ts';
 import { finishStart } from '../harness/closing.ts';
 import {
   environmentWithout,

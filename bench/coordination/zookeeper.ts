@@ -3,8 +3,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { idsUpTo } from '../../cli/machine/orderer-ids.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/addresses.ts';
+import { idsUpTo } from '../../cli/machine/network-file.ts';
 import {
   environmentWithout,
   findProgram,

@@ -1,6 +1,6 @@
 /** Three servers of etcd on this machine, with the defaults of its executable. */
 import { join } from 'node:path';
-import { findFreeBasePort, restPorts } from '../../cli/machine/ports.ts';
+import { findFreeBasePort, restPorts } from '../../cli/machine/addresses.ts';
 import {
   environmentWithout,
   findProgram,

@@ -17,9 +17,9 @@ import {
 import { parseOrganisations } from '../../cli/fabric/options.ts';
 import { ordererProgram, portsOf, superviseFabric } from '../../cli/fabric/orderers.ts';
 import { identityFolder } from '../../cli/fabric/organisation.ts';
+import { findFreeBasePort } from '../../cli/machine/addresses.ts';
 import { pidFileIn } from '../../cli/machine/launch.ts';
-import { idsUpTo } from '../../cli/machine/orderer-ids.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { idsUpTo } from '../../cli/machine/network-file.ts';
 import { Supervisor } from '../../cli/supervisor/supervisor.ts';
 import { defaultSocketOf } from '../../counter/process/folder.ts';
 import { encodeFirstBlock } from '../../ledger/config/genesis.ts';

@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/addresses.ts';
 import { runAndPrint } from '../harness/report.ts';
 import { withHome } from '../harness/temporary-home.ts';
 

@@ -13,7 +13,7 @@
  *     tcp             16   4,578     6,398  8,830    1,827
  */
 import { join } from 'node:path';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/addresses.ts';
 import { transportHost } from '../../cli/network/home.ts';
 import { providerOption } from '../../cli/terminal/output.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';

@@ -4,7 +4,7 @@
  * read, unless they poll.
  */
 import { join } from 'node:path';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/addresses.ts';
 import { Histogram } from '../harness/histogram.ts';
 import { type LoadProcesses, withLoad } from '../harness/load-processes.ts';
 import { formatCount, type Line, showProgress } from '../harness/report.ts';

@@ -1,7 +1,7 @@
 /** The options of a REST network, and the conditions under which it is measured. Its report contains them. */
 import { Option } from 'commander';
 import { machine } from '../../base/limits/machine.ts';
-import { orderersMax } from '../../cli/machine/orderer-ids.ts';
+import { orderersMax } from '../../cli/machine/network-file.ts';
 import { isFastPathDefault } from '../../cli/network/fast-path.ts';
 import {
   durabilityOption,

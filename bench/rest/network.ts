@@ -1,7 +1,7 @@
 /** The REST network of a benchmark: a new one in a temporary folder, on free ports. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/addresses.ts';
 import { initNetwork } from '../../cli/network/create-network.ts';
 import { isFastPathDefault } from '../../cli/network/fast-path.ts';
 import { apiUrl, counterHome, type Network, ordererHome } from '../../cli/network/home.ts';

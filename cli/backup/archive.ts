@@ -68,6 +68,13 @@ const chunkBytes = 1 << 20;
 
 export type Output = (bytes: Uint8Array) => Promise<void>;
 
+/** Something that a backup does not restore, as sentences. */
+export type Gap = {
+  readonly text: string;
+  /** False if the missing thing may never have existed. */
+  readonly isCertain: boolean;
+};
+
 export class ArchiveWriter {
   readonly #write: Output;
   readonly #hash = createHash('sha256').update(magic);

@@ -15,7 +15,7 @@ import {
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { localSnapshotFolder, ordererHome } from '../network/home.ts';
 import { Progress } from '../terminal/progress.ts';
-import { ArchiveWriter, type ChannelEntry, type Output } from './archive.ts';
+import { ArchiveWriter, type ChannelEntry, type Gap, type Output } from './archive.ts';
 import { type ContentCheck, checkChain } from './chain-check.ts';
 import {
   findHome,
@@ -31,14 +31,14 @@ import {
   readLedgerFolder,
 } from './location.ts';
 import { LogCheck, readLogStart } from './log-start.ts';
-import { chooseFiles, readMemberKeys } from './secrets.ts';
+import { chooseFiles, readMemberKeys } from './small-files.ts';
 import {
   openSummarizedLedger,
   type SummarizedLedger,
   SummaryCheck,
   writeSummary,
 } from './summary.ts';
-import { type Gap, TreeCheck } from './tree-check.ts';
+import { TreeCheck } from './tree-check.ts';
 
 export type BackupSource = OrdererLocation & { readonly network?: LocalNetwork };
 

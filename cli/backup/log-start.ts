@@ -8,8 +8,7 @@ import type { CertifiedBlock } from '../../ledger/verify/audit.ts';
 import { StoredTree } from '../../proofs/log/stored-tree.ts';
 import { DamagedTileError, TreeFiles } from '../../proofs/log/tree-files.ts';
 import { decodeState, encodeState } from '../../proofs/log/tree-state.ts';
-import type { ChannelEntry } from './archive.ts';
-import type { Gap } from './tree-check.ts';
+import type { ChannelEntry, Gap } from './archive.ts';
 
 type Range = Pick<ChannelEntry, 'oldest' | 'height'>;
 

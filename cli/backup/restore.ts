@@ -26,7 +26,7 @@ import { findRunningPid } from '../machine/processes.ts';
 import { unfinishedPrefix } from '../machine/unfinished-command.ts';
 import { channelFile } from '../network/home.ts';
 import { Progress } from '../terminal/progress.ts';
-import type { ArchiveReader, ChannelEntry, Contents, FileEntry } from './archive.ts';
+import type { ArchiveReader, ChannelEntry, Contents, FileEntry, Gap } from './archive.ts';
 import { checkChain } from './chain-check.ts';
 import { restoreKeptKeys } from './kept-keys.ts';
 import { LogCheck, restoreLogStart } from './log-start.ts';
@@ -41,7 +41,7 @@ import {
   restoreRecordIn,
   selectChannels,
 } from './targets.ts';
-import { type Gap, TreeCheck } from './tree-check.ts';
+import { TreeCheck } from './tree-check.ts';
 
 export type RestoreResult = ChannelSelection & {
   readonly gaps: readonly Gap[];

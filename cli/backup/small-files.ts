@@ -2,16 +2,32 @@
  * The settings and keys in a backup. Links are left out: in containers they lead to files that the
  * platform provides, and their targets do not belong to the orderer.
  */
-import { existsSync, lstatSync } from 'node:fs';
+import { createPublicKey } from 'node:crypto';
+import { existsSync, lstatSync, readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { attempt } from '../../base/attempt.ts';
 import { makeDurable } from '../../base/io/durable-folder.ts';
+import { parseBlock } from '../../ledger/block.ts';
+import { parseCertificate } from '../../ledger/certificate.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { publicKeyId } from '../../ledger/public-key.ts';
+import type { LedgerReader } from '../../ledger/store/ledger-reader.ts';
 import { introductionFile } from '../../orderer/files/introduction.ts';
+import { volumeEntry } from '../machine/create-home.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { volumeEntry } from '../machine/volume-root.ts';
+import { findOwnCard } from '../network/card-file.ts';
 import { ownCardFile } from '../network/home.ts';
 import { type Contents, type FileEntry, serverFolders } from './archive.ts';
-import { type LocalNetwork, listNames, type OrdererLocation, settingsNames } from './location.ts';
+import { listKeptKeys } from './kept-keys.ts';
+import {
+  type LocalNetwork,
+  listNames,
+  type OrdererLocation,
+  readLedgerFolder,
+  settingsNames,
+} from './location.ts';
 
 /** The folder of each base; undefined if the files of that base are not wanted. */
 export type Bases = Readonly<Partial<Record<FileEntry['base'], string | undefined>>> & {
@@ -101,4 +117,60 @@ export async function writeMissingFiles(
     written.push(file);
   }
   return written;
+}
+
+type SmallFile = { readonly path: string; readonly bytes: Buffer };
+
+const publicNames =
+  /(^|\/)(format|card|(orderer|clients|introduction|network|fabric-network)\.json|(orderer|config|core)\.yaml)$/;
+const publicPem = /-----BEGIN (CERTIFICATE|PUBLIC KEY|X509 CRL)-----/;
+/** The keys of the orderer, of its client and of TLS, and the tokens. */
+const serverSecrets =
+  /^((client\/|orderer\d+\/)?key\.pem(\.next|\.earlier)?|client\/token|orderers\.token|tls\/(ca|tls)\.key)$/;
+
+/**
+ * Chooses the small files of a backup: never a member's key, and on request no secret at all. `withheld`: the paths of
+ * the files that are left out only because they may be a member's key.
+ */
+export function chooseFiles(
+  source: OrdererLocation & { readonly network?: LocalNetwork },
+  listedKeys: readonly string[],
+  withoutKeys: boolean,
+) {
+  const { kind, home, network } = source;
+  const bases = basesOf(source, network);
+  const folders = { ...bases, ...(kind === 'fabric' && { parent: readLedgerFolder(home) }) };
+  const files = [...listSmallFiles(kind, bases), ...listKeptKeys(source, network)]
+    .map((entry) => ({ ...entry, file: join(folders[entry.base]!, entry.path) }))
+    .map((entry) => ({ ...entry, bytes: readFileSync(entry.file) }))
+    .filter((entry) => !(withoutKeys && isSecret(entry)));
+  const memberKeys = listedKeys.concat(attempt(() => findOwnCard(dirname(home)))?.memberKey ?? []);
+  const withheld = files.filter((entry) => mayBeMemberKey(entry, memberKeys));
+  return {
+    taken: files.filter((entry) => !withheld.includes(entry)),
+    withheld: [...new Set(withheld.map(({ file }) => file))],
+  };
+}
+
+/** A file counts as secret unless it is known not to be, because keys and tokens have many forms. */
+function isSecret({ path, bytes }: SmallFile): boolean {
+  if (/\.(block|anchor)$/.test(path)) return false;
+  const text = bytes.toString('latin1');
+  return text.includes('PRIVATE KEY') || !(publicNames.test(path) || publicPem.test(text));
+}
+
+/** Any secret that a member's server does not need may be a former or future key of the member. */
+function mayBeMemberKey(file: SmallFile, memberKeys: readonly string[]): boolean {
+  if (!isSecret(file)) return false;
+  if (memberKeys.length === 0) return /(^|\/)member\.pem$/.test(file.path);
+  const pem = attempt(() => createPublicKey(file.bytes).export({ format: 'pem', type: 'spki' }));
+  const isListed = memberKeys.some((key) => publicKeyId(key) === publicKeyId(String(pem)));
+  return isListed || !serverSecrets.test(file.path);
+}
+
+/** The public keys of the members in the newest config of this ledger. */
+export async function readMemberKeys({ block, height }: LedgerReader): Promise<string[]> {
+  const { metadata = [] } = parseBlock(await block(height - 1)) ?? {};
+  const configBlock = await block(parseCertificate(metadata)?.lastConfig ?? 0);
+  return channelConfig(nodeCrypto, configBlock).consortium?.members.map(({ key }) => key) ?? [];
 }

@@ -14,8 +14,7 @@ import {
   type Summary,
 } from '../../orderer/pruning/summary.ts';
 import { readSummaryFile } from '../../orderer/pruning/summary-file.ts';
-import type { ArchiveReader, ArchiveWriter, ChannelEntry } from './archive.ts';
-import type { Gap } from './tree-check.ts';
+import type { ArchiveReader, ArchiveWriter, ChannelEntry, Gap } from './archive.ts';
 
 export type SummarizedLedger = {
   readonly ledger: LedgerReader;

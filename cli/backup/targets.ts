@@ -7,10 +7,10 @@ import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
+import { volumeEntry } from '../machine/create-home.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { UnfinishedCommand, unfinishedPrefix } from '../machine/unfinished-command.ts';
 import { unitHome } from '../machine/unit.ts';
-import { volumeEntry } from '../machine/volume-root.ts';
 import { channelFile, serverHome } from '../network/home.ts';
 import type { ChannelEntry, Contents } from './archive.ts';
 import {

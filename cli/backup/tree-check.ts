@@ -6,14 +6,7 @@ import { PublishedSnapshots } from '../../coordination/chain/published-snapshots
 import { readBlockContent } from '../../coordination/state/apply.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { CertifiedBlock } from '../../ledger/verify/audit.ts';
-import type { ChannelEntry } from './archive.ts';
-
-/** Something that a backup does not restore, as sentences. */
-export type Gap = {
-  readonly text: string;
-  /** False if the missing thing may never have existed. */
-  readonly isCertain: boolean;
-};
+import type { ChannelEntry, Gap } from './archive.ts';
 
 export class TreeCheck {
   readonly #channel: ChannelEntry;

@@ -16,8 +16,7 @@ import {
   windowsOf,
 } from '../../orderer/pruning/disk-budget.ts';
 import { limitBytesOf } from '../../orderer/settings/config.ts';
-import { asOwner, readFolderConfig } from '../machine/orderer-folder.ts';
-import { listOrdererFolders } from '../machine/unit.ts';
+import { asOwner, listOrdererFolders, readFolderConfig } from '../machine/orderer-folder.ts';
 import { findAddedChannels } from '../network/home.ts';
 import { prepareSettings } from '../network/orderer-settings.ts';
 import { restRemedy } from '../network/recommended-settings.ts';

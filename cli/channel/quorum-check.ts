@@ -10,8 +10,7 @@ import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { FaultModel } from '../../ledger/fault-model.ts';
 import { describeMissingKey, fetchInstallations, holdsKey } from '../client/installations.ts';
 import { findResponders, type Responder, urlsOf } from '../client/responders.ts';
-import { fetchHealth, notReadyReasons } from '../network/health.ts';
-import { watchStarts } from '../network/starting-orderers.ts';
+import { fetchHealth, notReadyReasons, watchStarts } from '../network/health.ts';
 import { waitOut } from '../terminal/progress.ts';
 
 type VoterCount = {

@@ -1,9 +1,10 @@
 /** The roots of trust that this machine keeps for its commands. */
+
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { armoredBytesMax, hasArmor } from '../../base/armor.ts';
-import { attempt } from '../../base/attempt.ts';
+import { attempt, messageOf } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { replaceFile, withEnding } from '../../base/io/durable-write.ts';
 import {
@@ -14,6 +15,7 @@ import {
 } from '../../client/light/configs.ts';
 import type { Survey } from '../../client/light/survey.ts';
 import { countOrderers } from '../../client/light/witnesses.ts';
+import { parsePass, passBytesMax } from '../../client/pass.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
   anchorBytesMax,
@@ -24,7 +26,6 @@ import {
 import { readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { findInstalledConfig } from '../machine/orderer-folder.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
-import { findPass } from './pass.ts';
 
 export const ownAnchorFile = (home: string, channel: string): string =>
   withEnding(`${join(home, 'anchors')}/${encodeURIComponent(channel)}`, '.anchor');
@@ -129,4 +130,18 @@ function shutsOut(config: VerifiedConfig): boolean {
   const keysOf = ({ consortium }: VerifiedConfig) =>
     consortium?.members.map(({ key }) => key).join();
   return config.isRestart || hasFormerKey(before, config) || keysOf(before) !== keysOf(config);
+}
+
+let pass: ReturnType<typeof parsePass> | undefined;
+
+/** The pass in `$VERBATIM_PASS`, which gives commands their orderers, their root of trust and their credentials. */
+export function findPass() {
+  const file = process.env['VERBATIM_PASS'];
+  if (!file) return undefined;
+  try {
+    pass ??= parsePass(readBoundedFile(file, armoredBytesMax(passBytesMax)));
+    return pass;
+  } catch (error) {
+    throw new Failure('configuration', `VERBATIM_PASS cannot be used: ${messageOf(error)}.`);
+  }
 }

@@ -28,9 +28,8 @@ import { isRejection } from '../../client/request.ts';
 import { systemRuntime } from '../../client/system-runtime.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { commonReason } from '../../ledger/verify/rejection.ts';
-import { fetchJson, requestTimeoutMs } from '../network/health.ts';
+import { fetchJson, requestTimeoutMs, watchStarts } from '../network/health.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
-import { watchStarts } from '../network/starting-orderers.ts';
 import {
   advanceOwnAnchor,
   findOwnAnchor,

@@ -18,8 +18,7 @@ import {
 } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { commonReason } from '../../ledger/verify/rejection.ts';
-import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
-import { describeInstalled } from '../machine/unit.ts';
+import { describeInstalled, findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import {
   apiUrl,
   channelFile,
@@ -35,8 +34,7 @@ import {
 } from '../network/home.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 import { printRestart } from '../terminal/output.ts';
-import { findOwnAnchor, readAnchorFile, trustedBytes } from './anchors.ts';
-import { findPass } from './pass.ts';
+import { findOwnAnchor, findPass, readAnchorFile, trustedBytes } from './anchors.ts';
 
 /** The value of `--channel`. Undefined stands for the channel in the URLs, or else the first one. */
 let selectedChannel: string | undefined;

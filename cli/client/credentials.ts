@@ -44,8 +44,8 @@ import {
   ordererHome,
   tokenFile,
 } from '../network/home.ts';
+import { findPass } from './anchors.ts';
 import { channelInUrls, networkUrls } from './connection.ts';
-import { findPass } from './pass.ts';
 
 /** The files that count if the environment has no credentials. */
 type CredentialFiles = { readonly token: string; readonly ca: string | undefined };

@@ -1,19 +1,19 @@
-/**
- * Creates signed envelopes from files or standard input, for `verbatim sign` and `verbatim submit`.
- */
+/** Creates signed envelopes from files or standard input, with the identity that the options of a command select. */
+
 import { accessSync, constants, createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Command } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { createEnvelope, type EnvelopeOptions } from '../../client/create-envelope.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { defaultMsp } from '../network/card-file.ts';
-import { findNetwork, keyFile, networkHome } from '../network/home.ts';
+import { clientMsp, findNetwork, keyFile, networkHome } from '../network/home.ts';
 import { readingSettings } from '../terminal/file-errors.ts';
-import { findOwnAnchor } from './anchors.ts';
-import { channelInUrls } from './connection.ts';
+import type { FlagsOf } from '../terminal/output.ts';
+import { findOwnAnchor, findPass } from './anchors.ts';
+import { channelInUrls, channelOption } from './connection.ts';
 import { isBlank, readLines } from './lines.ts';
-import { findPass } from './pass.ts';
 
 /**
  * Maximum size of one request: within the limits of the API, and large enough that its overhead is
@@ -211,4 +211,27 @@ export async function* groupEnvelopes<Item extends { readonly envelope: Uint8Arr
     setImmediate(onTaken);
     yield taken;
   }
+}
+
+/** Creates a command with the options that select the signing identity. */
+export function writerCommand(name: string) {
+  return new Command(name)
+    .option('--key <file>', "private key in PEM (default: that of the network's client)")
+    .option(
+      '--msp-folder <folder>',
+      'MSP folder with the certificate and the key of an identity of Hyperledger Fabric',
+    )
+    .option(
+      '--msp <name>',
+      `MSP id, the organisation of the key (default: "${clientMsp}", or the member's name)`,
+    )
+    .addOption(channelOption());
+}
+
+export async function createSigner(flags: FlagsOf<typeof writerCommand>): Promise<WriterSigner> {
+  const { mspFolder, key, msp } = flags;
+  if (mspFolder === undefined) return createEnvelopeSigner(flags);
+  if (key !== undefined)
+    throw new Failure('usage', 'Use either --key or --msp-folder, which contains a key.');
+  return createEnvelopeSigner({ ...flags, identity: await loadMspIdentity(mspFolder, msp) });
 }

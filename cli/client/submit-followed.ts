@@ -21,8 +21,7 @@ import {
   writePosition,
 } from './followed-position.ts';
 import { dataOfLine, isBlank } from './lines.ts';
-import type { Result } from './repeated-inputs.ts';
-import { submitInputs } from './submit-inputs.ts';
+import { type Result, submitInputs } from './submit-inputs.ts';
 
 export type FollowSettings = {
   readonly file: string;

@@ -2,8 +2,10 @@
  * Signs and submits the inputs of `verbatim submit`. One request is under way at a time, so the chain
  * has them in their order. The next inputs are read and signed meanwhile.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { TransactionStage } from '../../api/formats/json-types.ts';
+import { writerNonceOf } from '../../api/formats/idempotency-keys.ts';
+import type { ItemJson, TransactionStage } from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import type { Client } from '../../client/client.ts';
@@ -13,7 +15,6 @@ import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { findProblem, requestFailure } from './connection.ts';
 import { describeInput, groupEnvelopes, type Input, type SignData } from './envelopes.ts';
 import { findWiderClient } from './readers.ts';
-import { nonceOf, type Result, resolveRepeat } from './repeated-inputs.ts';
 
 export type SubmitSettings = {
   readonly wait: TransactionStage;
@@ -134,4 +135,28 @@ function submissionFailure(
     );
   } else message.push('It is safe to submit the same input again with the same idempotency key.');
   return new Failure(failure.kind, message.join('\n'));
+}
+
+export type Result = Omit<ItemJson, 'index'>;
+
+/**
+ * Lets `verbatim submit --idempotency-key` repeat its input without doubling it. Nothing is stored for
+ * that: the nonce of a transaction follows from the key and the position of its input, so a repeat has
+ * the id of the first transaction. A repeat has another timestamp and signature, so the orderers report a
+ * conflict and name the place of the first one. The data there shows whether the input is the same.
+ */
+export const nonceOf = (key: string, { fileIndex, line }: Input): Uint8Array =>
+  writerNonceOf(nodeCrypto.sha256, key, fileIndex, line);
+
+/** The client has compared the data of a conflict with the first transaction, if it could read that. */
+export function resolveRepeat(result: Result): Result {
+  const { problem, ...first } = result;
+  if (problem?.code !== 'identity-conflict') return result;
+  if (problem.hasOtherData) {
+    const detail = `Transaction ${first.id} was submitted with this key at this position, and has other data.`;
+    return { ...first, problem: { code: 'idempotency-conflict', detail } };
+  }
+  const why = first.block === undefined ? 'It is in no block yet' : 'No orderer has sent its block';
+  const detail = `A transaction was submitted with this key at this position, and cannot be compared with the data. ${why}.`;
+  return { ...first, status: 503, problem: { code: 'catching-up', detail, outcome: 'unknown' } };
 }

@@ -9,7 +9,7 @@ import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { changeNetwork, findEndpoints, type Survey } from '../channel/administration.ts';
 import { prepareChange } from '../channel/network-channels.ts';
 import { loopbackRule } from '../consortium/review.ts';
-import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
+import { findInstalledFolders, listOrdererFolders } from '../machine/orderer-folder.ts';
 import { recordAddresses, setAddresses } from '../members/addresses.ts';
 import { mostFrequent } from '../members/remote-settings.ts';
 import { findNetwork, networkHome, openNetwork } from '../network/home.ts';

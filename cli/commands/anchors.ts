@@ -41,7 +41,7 @@ export const getPass = signingCommand('pass')
   .addHelpText('after', exampleHelp('verbatim get pass > shop.pass'))
   .action(async (flags) => {
     const { config } = await confirmChain(ordererUrls(), { genesis: readTrustedGenesis() });
-    const { printPass } = await import('../consortium/pass.ts');
+    const { printPass } = await import('../consortium/own-change.ts');
     await printPass(config, flags.days, openSigner(flags));
   });
 

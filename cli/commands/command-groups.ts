@@ -7,7 +7,6 @@ type Group = () => Promise<{ readonly commands: readonly CommandUnknownOpts[] }>
 export type CommandGroups = Readonly<Record<string, Group>>;
 
 const backup: Group = () => import('./backup.ts');
-const container: Group = () => import('./container.ts');
 const machine: Group = () => import('./machine.ts');
 const orderer: Group = () => import('./orderer.ts');
 const proposals: Group = () => import('./proposals.ts');
@@ -34,11 +33,11 @@ export const commandGroups: CommandGroups = {
   move: machine,
   stop: machine,
   start: orderer,
-  scrub: orderer,
+  scrub: () => import('./scrub.ts'),
   backup,
   restore: backup,
-  seed: container,
-  probe: container,
+  seed: orderer,
+  probe: orderer,
   host: () => import('./host.ts'),
   counter: () => import('./counter.ts'),
   coordination: () => import('./coordination.ts'),

@@ -1,12 +1,13 @@
 /** `verbatim coordination`: runs a gateway of the coordination service, and is a client of it. */
 import { Command } from 'commander';
-import { startCommand } from '../coordination/gateway-commands.ts';
-import { probeCommand } from '../coordination/gateway-operations.ts';
-import { importCommand } from '../coordination/import-command.ts';
-import { limitsCommand } from '../coordination/limits-command.ts';
+import { probeCommand, startCommand } from '../coordination/gateway-commands.ts';
 import { lockCommands } from '../coordination/lock-commands.ts';
 import { nodeCommands } from '../coordination/node-commands.ts';
-import { snapshotCommand } from '../coordination/snapshot-command.ts';
+import {
+  importCommand,
+  limitsCommand,
+  snapshotCommand,
+} from '../coordination/operator-commands.ts';
 import { exampleHelp } from '../terminal/output.ts';
 
 const coordination = new Command('coordination')

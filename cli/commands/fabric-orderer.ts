@@ -39,8 +39,7 @@ import {
 import { connectToAdminPorts } from '../fabric/participation.ts';
 import { normaliseAddress, parseAddress } from '../machine/addresses.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { faultModelIn } from '../machine/network-file.ts';
-import { requireMember } from '../machine/orderer-ids.ts';
+import { faultModelIn, requireMember } from '../machine/network-file.ts';
 import { withLock } from '../machine/processes.ts';
 import {
   countersOption,

@@ -22,7 +22,7 @@ import { createdOrganisations, peerEnvironment } from '../fabric/peer-environmen
 import { type RestartOptions, restartChannel } from '../fabric/restart.ts';
 import type { PeerAccess } from '../fabric/restart-peers.ts';
 import { normaliseAddress } from '../machine/addresses.ts';
-import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
+import { idsUpTo, orderersMax } from '../machine/network-file.ts';
 import { withLock } from '../machine/processes.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import { requireChannelName } from '../network/channels.ts';

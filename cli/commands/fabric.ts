@@ -28,10 +28,8 @@ import {
   findOrganisation,
   peerEnvironment,
 } from '../fabric/peer-environment.ts';
-import { requireHosts } from '../machine/addresses.ts';
-import { faultModelIn } from '../machine/network-file.ts';
-import { chooseOrdererCount, idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
-import { requireFreePorts } from '../machine/ports.ts';
+import { requireFreePorts, requireHosts } from '../machine/addresses.ts';
+import { chooseOrdererCount, faultModelIn, idsUpTo, orderersMax } from '../machine/network-file.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { createOwnClients, findRefusalOfKeys } from '../network/clients.ts';
 import { networkBasePort, type Provider } from '../network/home.ts';

@@ -8,7 +8,7 @@ import { changeNetwork, fetchConfig, type Survey } from '../channel/administrati
 import { confirmFinalChanges, describeFinalChanges } from '../channel/consequences.ts';
 import { type ChannelFit, fitChannel, writeLimit } from '../channel/disk-limit.ts';
 import { fetchConfigs, prepareChange } from '../channel/network-channels.ts';
-import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
+import { findInstalledFolders, listOrdererFolders } from '../machine/orderer-folder.ts';
 import { findNetwork } from '../network/home.ts';
 import { ask, onEach } from '../ssh/connection.ts';
 import { chainOf } from '../ssh/requests.ts';

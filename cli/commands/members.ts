@@ -7,7 +7,7 @@ import {
   type Survey,
   surveyNetwork,
 } from '../channel/administration.ts';
-import { requireMember } from '../machine/orderer-ids.ts';
+import { requireMember } from '../machine/network-file.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import { joinOrderer, removeOrderer, replaceByCard } from '../members/members.ts';
 import { rekeyOrderer } from '../members/rekey.ts';

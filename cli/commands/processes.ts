@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { Command } from 'commander';
 import { exitCodes, Failure } from '../../base/failure.ts';
 import { logFileIn, pidFileIn } from '../machine/launch.ts';
-import { idsUpTo, orderersMax, requireMember } from '../machine/orderer-ids.ts';
+import { idsUpTo, orderersMax, requireMember } from '../machine/network-file.ts';
 import { signalProcess } from '../machine/processes.ts';
 import { describeProviders, isReady, type OrdererState } from '../supervisor/orderer-state.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';

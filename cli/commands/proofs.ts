@@ -1,14 +1,45 @@
-/** `verbatim get proof | checkpoint | policy`. `verify-log.ts` has their counterparts under `verbatim verify`. */
+/** The commands of the transparency log: `verbatim get proof | checkpoint | policy`, `verify proof` and `verify chain --since`. */
 import { Command, Option } from 'commander';
+import { formatPosition } from '../../api/formats/positions.ts';
+import { findJson, tidyLines } from '../../base/mailed-text.ts';
+import { fromBase64, toHex } from '../../base/text.ts';
+import type { Client } from '../../client/client.ts';
+import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { ed25519Pem } from '../../ledger/public-key.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
+import { rebuildBlock, verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { Rejection } from '../../ledger/verify/rejection.ts';
-import { parsePolicy } from '../../proofs/policy.ts';
-import { proofBytesMax } from '../../proofs/proof.ts';
+import { restartsOf } from '../../ledger/verify/restarts.ts';
+import { decodeText } from '../../orderer/files/text-file.ts';
+import { parsePolicy, policyBytesMax } from '../../proofs/policy.ts';
+import { proofBytesMax, verifyProof } from '../../proofs/proof.ts';
+import { isMeantAsProof } from '../../proofs/saved-text.ts';
 import { verificationFailure } from '../client/block-source.ts';
-import { genesisOption, readTrustedGenesis } from '../client/connection.ts';
+import { warnUnconfirmed } from '../client/chain-survey.ts';
+import {
+  createClient,
+  genesisOption,
+  ordererUrls,
+  parseUrl,
+  readTrustedGenesis,
+} from '../client/connection.ts';
+import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
 import { openClient, openProvingClient } from '../client/readers.ts';
-import { reportingRejection } from '../client/saved-files.ts';
-import { exampleHelp, integerParser, printData, printRestarts } from '../terminal/output.ts';
+import {
+  parseSavedJson,
+  receiptBytesMax,
+  reportingRejection,
+  requireOk,
+  type SavedFiles,
+} from '../client/saved-files.ts';
+import {
+  exampleHelp,
+  integerParser,
+  printData,
+  printJson,
+  printRestarts,
+} from '../terminal/output.ts';
 
 const getCommand = (name: string) => new Command(name).addOption(genesisOption());
 
@@ -79,3 +110,97 @@ export const getPolicy = getCommand('policy')
       printRestarts(parsePolicy(nodeCrypto.sha256, policy), console.error);
     }),
   );
+
+export const verifyProofCommand = new Command('proof')
+  .description('verify a proof offline, and print the transaction that it proves')
+  .argument('[file]', 'the proof (default: standard input)')
+  .requiredOption('--policy <file>', 'the trusted keys and quorum, from `verbatim get policy`')
+  .option('--envelope <file>', 'the envelope, in bytes or base64, for a proof without one')
+  .option('--json', 'print JSON')
+  .addHelpText('after', exampleHelp('verbatim verify proof event.tlog-proof --policy policy'))
+  .action((file, flags) =>
+    reportingRejection(async (saved) => {
+      const policy = await saved.readText(['policy'], flags.policy, policyBytesMax);
+      const proof = await saved.readText(['proof'], file, proofBytesMax);
+      const envelope =
+        flags.envelope === undefined ? undefined : await readEnvelope(saved, flags.envelope);
+      const verdict = requireOk(verifyProof(nodeCrypto, proof, policy, envelope));
+      const { witnesses } = parsePolicy(nodeCrypto.sha256, policy);
+      const ordererKeys = [...witnesses.values()].map(({ publicKey }) => ed25519Pem(publicKey));
+      const proven = { ...verdict, writers: undefined, ordererKeys };
+      const { origin, size, cosigners } = verdict.checkpoint;
+      if (flags.json)
+        return printJson({
+          ...provenTransactionJson(proven),
+          origin,
+          size,
+          cosigners,
+          ...restartsOf(verdict),
+        });
+      const signed = `${cosigners.length} of ${witnesses.size} cosignatures valid`;
+      console.log(`block ${verdict.block}, index ${verdict.index}: ${signed}`);
+      printRestarts(verdict);
+      console.log(`log:      ${origin}`);
+      console.log(provenTransactionLines(proven).join('\n'));
+    }),
+  );
+
+async function readEnvelope(saved: SavedFiles, file: string): Promise<Uint8Array> {
+  const bytes = await saved.readBytes(['envelope'], file, 2 * proofBytesMax);
+  return fromBase64(tidyLines(decodeText(bytes)).join('')) ?? bytes;
+}
+
+type SinceOptions = {
+  /** The address of the only orderer to ask. */
+  readonly from?: string | undefined;
+  /** The file of the policy that was kept with a checkpoint or a proof. */
+  readonly policy?: string | undefined;
+};
+
+/** `file` has a checkpoint, a proof or a receipt. Throws a `Rejection` unless today's chain has what it states. */
+export async function verifySince(
+  saved: SavedFiles,
+  file: string,
+  genesis: Uint8Array,
+  options: SinceOptions,
+) {
+  const { from } = options;
+  const text = await saved.readText(['checkpoint', 'proof', 'receipt'], file, receiptBytesMax);
+  const policy =
+    options.policy && (await saved.readText(['policy'], options.policy, policyBytesMax));
+  const client =
+    from === undefined
+      ? await openClient(genesis)
+      : createClient(ordererUrls([parseUrl(from)]), genesis);
+  if (/^\s*\{\s*"/.test(text) || findJson(text)?.includes('"genesisHash"')) {
+    if (text.length <= proofBytesMax && isMeantAsProof(text))
+      throw new Rejection('damaged', 'the file has a proof and a receipt: save each by itself');
+    await verifyKeptReceipt(client, parseSavedJson(text), genesis);
+  } else {
+    const verdict = requireOk(await client.verifySince(text, policy));
+    const { earlierSize, size, place } = verdict;
+    console.log(
+      place
+        ? `The chain has the transaction of the proof, in block ${place.block} at index ${place.index}.`
+        : `The chain extends the checkpoint: it had ${earlierSize} transactions, and has ${size}.`,
+    );
+    printRestarts(verdict);
+  }
+  if (from !== undefined) warnUnconfirmed('no other orderer was asked');
+}
+
+async function verifyKeptReceipt(client: Client, receipt: unknown, genesis: Uint8Array) {
+  // The orderers can also prove a block that is older than the anchor.
+  const first = readAnchor(nodeCrypto, genesis).genesis.bytes;
+  const { block, index } = requireOk(verifyReceipt(nodeCrypto, receipt, first));
+  const hash = toHex(headerHash(nodeCrypto.sha256, parseBlockHeader(rebuildBlock(receipt))!));
+  const isInChain = await client.isInChain(formatPosition(block, hash));
+  const today = await client.anchor();
+  if (!isInChain) {
+    // The anchor of today's config has the restarts, and so gives the reason.
+    requireOk(verifyReceipt(nodeCrypto, receipt, today.anchor));
+    throw new Rejection('replaced', `history was replaced: the chain lacks block ${block}`);
+  }
+  console.log(`The chain has the transaction of the receipt, in block ${block} at index ${index}.`);
+  printRestarts(today);
+}

@@ -17,8 +17,12 @@ import {
 } from '../fabric/home.ts';
 import { participationClient, superviseFabric } from '../fabric/orderers.ts';
 import { connectToAdminPorts } from '../fabric/participation.ts';
-import { findLedgerProcess, ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
-import { findInstalledFolders } from '../machine/unit.ts';
+import {
+  findInstalledFolders,
+  findLedgerProcess,
+  ownApiUrl,
+  readFolderConfig,
+} from '../machine/orderer-folder.ts';
 import {
   apiUrl,
   counterHome,
@@ -126,7 +130,7 @@ async function remoteTargets(urls: readonly string[]): Promise<Target[]> {
   }));
 }
 
-export const scrubCommand = new Command('scrub')
+const scrubCommand = new Command('scrub')
   .description(
     'check every stored file of all orderers; running ones repair damage from the others',
   )
@@ -169,3 +173,5 @@ export const scrubCommand = new Command('scrub')
     }
     throwFailures(failures);
   });
+
+export const commands = [scrubCommand];

@@ -5,11 +5,11 @@ import { rootOf } from '../../client/light/configs.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';
 import { genesisOption, ordererUrls, readTrustedGenesis } from '../client/connection.ts';
+import { createSigner, writerCommand } from '../client/envelopes.ts';
 import { findGatewayOrderers } from '../client/readers.ts';
 import { parseOperationsListen } from '../coordination/gateway-flags.ts';
 import { explainListen, isLoopbackHost, waitForStopSignal } from '../terminal/listen.ts';
 import { exampleHelp, printRestart } from '../terminal/output.ts';
-import { createSigner, writerCommand } from './writer-options.ts';
 
 /** An application soon learns that too few orderers answer, and decides itself how long it goes on. */
 const retryMs = 10_000;

@@ -1,6 +1,6 @@
 /**
  * `verbatim verify …`: verifies receipts, evidence, blocks and chains offline, trusting only block
- * 0 or an anchor. `verify-log.ts` has the commands of the transparency log.
+ * 0 or an anchor. `proofs.ts` has the commands of the transparency log.
  */
 import { Command } from 'commander';
 import { Failure } from '../../base/failure.ts';
@@ -29,7 +29,7 @@ import {
 } from '../client/saved-files.ts';
 import { describeFaultModel, exampleHelp, printJson, printRestarts } from '../terminal/output.ts';
 import { verifyAnchor } from './anchors.ts';
-import { verifyProofCommand, verifySince } from './verify-log.ts';
+import { verifyProofCommand, verifySince } from './proofs.ts';
 
 /** A block of Fabric may be as large as a message of protobuf. */
 const blockBytesMax = 2 ** 31;

@@ -5,12 +5,17 @@ import { exitCodes, Failure } from '../../base/failure.ts';
 import { toBase64 } from '../../base/text.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { describeInput, type Input, readInputs } from '../client/envelopes.ts';
+import {
+  createSigner,
+  describeInput,
+  type Input,
+  readInputs,
+  writerCommand,
+} from '../client/envelopes.ts';
 import { parseIdempotencyKey } from '../client/key-look-up.ts';
 import { openSubmittingClient } from '../client/readers.ts';
-import type { Result } from '../client/repeated-inputs.ts';
 import { type FollowSettings, submitFollowed } from '../client/submit-followed.ts';
-import { submitInputs } from '../client/submit-inputs.ts';
+import { type Result, submitInputs } from '../client/submit-inputs.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 import { flushOutput } from '../terminal/flush.ts';
@@ -21,7 +26,6 @@ import {
   printData,
   printJson,
 } from '../terminal/output.ts';
-import { createSigner, writerCommand } from './writer-options.ts';
 
 const keygen = new Command('keygen')
   .description('create a private key, and print the public key')

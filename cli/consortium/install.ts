@@ -22,15 +22,20 @@ import {
   genesisFile as genesisName,
 } from '../../orderer/host/channels/channel-folders.ts';
 import { channelsFolderOf } from '../../orderer/host/rest/participation.ts';
-import { type Address, isHostName, reachableHost, withoutBrackets } from '../machine/addresses.ts';
+import {
+  type Address,
+  isHostName,
+  operationsPortOffset,
+  reachableHost,
+  withoutBrackets,
+} from '../machine/addresses.ts';
 import { makeFolder } from '../machine/create-home.ts';
 import { hasKey, provideKey, writeDurably } from '../machine/durable-files.ts';
-import { operationsPortOffset } from '../machine/ports.ts';
+import { listOrdererFolders } from '../machine/orderer-folder.ts';
 import { withLock } from '../machine/processes.ts';
-import { listOrdererFolders } from '../machine/unit.ts';
 import { keepOldFolder, requireRenamable } from '../members/procedure.ts';
 import { formatCard } from '../network/card-file.ts';
-import { createOrdererFolder, ordererKeyFile } from '../network/create-network.ts';
+import { createOrdererFolder } from '../network/create-network.ts';
 import {
   channelFile,
   genesisFile,
@@ -38,6 +43,7 @@ import {
   keyFile,
   networkFile,
   ordererHome,
+  ordererKeyFile,
   ownCardFile,
   readOwnChain,
 } from '../network/home.ts';

@@ -16,14 +16,12 @@ import { findOwnAnchor, saveOwnAnchor, trustedBytes } from '../client/anchors.ts
 import { isAccessDenied } from '../client/chain-survey.ts';
 import { useOrdererKey } from '../client/credentials.ts';
 import { hasKey, useNextKey, writeDurably } from '../machine/durable-files.ts';
-import { ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
-import { listOrdererFolders } from '../machine/unit.ts';
+import { listOrdererFolders, ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { fetchTip, restChain } from '../members/consenter-change.ts';
 import { type Copying, waitForCopy } from '../members/procedure.ts';
 import { findOwnCard } from '../network/card-file.ts';
-import { nextKeyFile, ordererKeyFile } from '../network/create-network.ts';
 import { requireSameClock } from '../network/health.ts';
-import { channelUrls } from '../network/home.ts';
+import { channelUrls, nextKeyFile, ordererKeyFile } from '../network/home.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 import { applyProposal, checkProposal } from './apply.ts';

@@ -1,21 +1,28 @@
-/** Changes the key, the addresses or the machine of a member's orderer. That member alone approves it. */
+/**
+ * What a member approves alone: a change of the key, the addresses or the machine of its orderer, and a pass that lets
+ * a new machine or an application read.
+ */
+
 import { existsSync } from 'node:fs';
 import { Failure } from '../../base/failure.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
+import { formatPass } from '../../client/pass.ts';
 import { type Addresses, hostAndPort, isSamePlace } from '../../ledger/config/addresses.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import { approvalBytes } from '../../ledger/consortium/approvals.ts';
-import type { Card } from '../../ledger/consortium/card.ts';
+import { type Card, signCard } from '../../ledger/consortium/card.ts';
 import { describeKey } from '../../ledger/consortium/describe-change.ts';
 import { ownChangeOf, passBase } from '../../ledger/consortium/terms.ts';
+import { generateSigner } from '../../ledger/crypto/node.ts';
+import { encodeAnchor } from '../../ledger/verify/anchor.ts';
+import { packProposal } from '../../orderer/files/introduction.ts';
 import { findOwnAnchor, readAnchorFile } from '../client/anchors.ts';
 import { useOrdererKey } from '../client/credentials.ts';
-import { ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
-import { listOrdererFolders } from '../machine/unit.ts';
+import { listOrdererFolders, ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { findOwnCard } from '../network/card-file.ts';
-import { nextKeyFile, ordererKeyFile } from '../network/create-network.ts';
 import { requireSameClock } from '../network/health.ts';
-import { draftChange, fetchConfigs } from './draft.ts';
+import { nextKeyFile, ordererKeyFile } from '../network/home.ts';
+import { dayMs, draftChange, fetchConfigs } from './draft.ts';
 import { addressesAt, newOrdererFolder, provideCard } from './install.ts';
 import { explainDenial, isListedIn, type Listing } from './join.ts';
 import { otherUrls } from './own-orderer.ts';
@@ -135,7 +142,7 @@ async function approve(proposal: Proposal, signer: MemberSigner): Promise<Propos
 }
 
 /** Lets the key of this card read all channels. */
-export function signPass(config: NextConfig, card: Card, validMs: number, signer: MemberSigner) {
+function signPass(config: NextConfig, card: Card, validMs: number, signer: MemberSigner) {
   const part = { channel: config.channel, base: passBase, kind: 'own', card } as const;
   return approve(draftChange([], [part], validMs), signer);
 }
@@ -158,5 +165,25 @@ function requireAllAnchors(root: NextConfig, anchors: readonly VerifiedConfig[])
   throw new Failure(
     'usage',
     `Without the member's key, this machine cannot read the chain. Give --anchor with a new trust anchor of each channel, also of ${missing}.`,
+  );
+}
+
+/** Makes the pass of an application. To the orderers, it is like that of a member's new machine. */
+export async function printPass(config: VerifiedConfig, days: number, signer: MemberSigner) {
+  const { consortium, consenters, channel } = config;
+  const member = consortium?.members.find(({ key }) => key === signer.publicKeyPem);
+  const addresses = consenters.find(({ id }) => id === member?.orderer)?.addresses;
+  if (member === undefined || addresses === undefined) {
+    const why = consortium ? 'no member with this key' : 'an owner, whose applications use tokens';
+    throw new Failure('rejected', `No pass was made: the channel ${channel} has ${why}.`);
+  }
+  const { signer: holder, privateKeyPem: privateKey } = generateSigner('ed25519');
+  const card = signCard({ name: member.name, memberKey: member.key, addresses }, holder);
+  const expires = new Date(Date.now() + days * dayMs).toISOString();
+  const signed = packProposal(await signPass(config, card, days * dayMs, signer));
+  const anchor = encodeAnchor(config);
+  process.stdout.write(formatPass({ member: member.name, expires, privateKey, signed, anchor }));
+  console.error(
+    `Whoever has this pass of ${member.name} can read all channels at all members until ${expires}. Keep it secret, like a token.`,
   );
 }

@@ -8,6 +8,7 @@ import { Failure } from '../../base/failure.ts';
 import { packageFolder } from '../../base/version.ts';
 import { createCounter, hasCounter, readCounter } from '../../counter/process/folder.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
+import { listeningOf, requireFitMachine } from '../machine/addresses.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { exitReasonIn, launchProgram, pidFileIn, stopTimeoutMs } from '../machine/launch.ts';
 import {
@@ -16,7 +17,6 @@ import {
   findOtherOwner,
   readFolderConfig,
 } from '../machine/orderer-folder.ts';
-import { listeningOf, requireFitMachine } from '../machine/ports.ts';
 import { findRunningPid, stopProcess } from '../machine/processes.ts';
 import { unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
 import { ordererProgram } from '../network/orderers.ts';

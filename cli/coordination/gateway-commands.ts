@@ -1,19 +1,31 @@
-/** `verbatim coordination start`: runs a gateway. */
+/** `verbatim coordination start` runs a gateway, and `verbatim coordination probe` asks its operations port. */
 
+import { Command } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { formatAddress } from '../../base/text.ts';
 import { version } from '../../base/version.ts';
+import { escapeControls } from '../../coordination/chain/log.ts';
 import type { Address } from '../../coordination/client/link.ts';
 import type { Gateway, GatewayOptions } from '../../coordination/gateway/gateway.ts';
 import { runGateway } from '../../coordination/gateway/run-gateway.ts';
+import type { GatewayView } from '../../coordination/gateway/view.ts';
+import { listen } from '../../orderer/host/listen.ts';
+import { sendText } from '../../orderer/host/operations/management-server.ts';
+import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
+import {
+  createOperationsServer,
+  metricsRoute,
+  type OperationsRoutes,
+} from '../../orderer/host/operations/operations-server.ts';
 import { jsonLog, type Log } from '../../orderer/observability/log.ts';
 import { setV8Flags } from '../../orderer/runtime/v8-flags.ts';
+import { probe } from '../machine/probe.ts';
 import { explainListen, isLoopbackHost, waitForStopSignal } from '../terminal/listen.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { chainCommand, followerOptions, withVariables } from './chain-options.ts';
 import { type GatewayFiles, openGatewayFiles } from './gateway-files.ts';
-import { type StartFlags, startFlags } from './gateway-flags.ts';
-import { openOperations } from './gateway-operations.ts';
+import { parseOperationsListen, type StartFlags, startFlags } from './gateway-flags.ts';
+import { gatewayMetrics } from './gateway-metrics.ts';
 
 const defaultListen: Address = { host: '127.0.0.1', port: 2181 };
 const fileCheckIntervalMs = 1_000;
@@ -113,3 +125,46 @@ export const startCommand = withVariables(chainCommand('start'), startFlags)
     ),
   )
   .action(start);
+
+/** `getView`: undefined while the gateway reads its snapshot. Rejects as `listen` does. */
+async function openOperations(
+  address: Address,
+  getView: () => GatewayView | undefined,
+  files: GatewayFiles,
+  log: Log,
+): Promise<void> {
+  const metrics = new MetricRegistry();
+  metrics.add(() => gatewayMetrics(getView(), files));
+  const routes: OperationsRoutes = {
+    'GET /metrics': metricsRoute(metrics),
+    'GET /readyz': {
+      serve(_request, response) {
+        const view = getView();
+        const why = view ? view.readiness.whyNotServing : 'the gateway reads its snapshot';
+        sendText(response, why === undefined ? 200 : 503, why ?? 'ready');
+      },
+    },
+  };
+  const server = createOperationsServer({ routes, log });
+  const { port } = await listen(server, address, '--operations-listen', log);
+  log({ level: 'info', message: 'operations port open', port });
+}
+
+export const probeCommand = withVariables(
+  new Command('probe'),
+  new Command().requiredOption(
+    '--operations-listen <address>',
+    'the address that the gateway was started with',
+    parseOperationsListen,
+  ),
+)
+  .description('exit with 0 if a gateway on this machine is ready')
+  .option('--live', 'if it responds, ready or not')
+  .addHelpText('after', exampleHelp('verbatim coordination probe --operations-listen 9181'))
+  .action(async ({ operationsListen, live = false }) => {
+    const problem = `The gateway does not respond at port ${operationsListen.port}`;
+    const { isGood, body } = await probe(operationsListen, { live }, problem);
+    if (!isGood)
+      throw new Failure('failed', `The gateway does not serve: ${escapeControls(body.trim())}.`);
+    console.log(`The gateway is ${live ? 'running' : 'ready'}.`);
+  });

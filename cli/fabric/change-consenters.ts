@@ -11,7 +11,7 @@ import { proposeUpdate } from '../../ledger/fabric/update.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import { findConsenter } from '../channel/administration.ts';
-import { requireRemovable, requireRoom } from '../machine/orderer-ids.ts';
+import { requireRemovable, requireRoom } from '../machine/network-file.ts';
 import { withImpliedSettings } from '../network/versions.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { type ConsenterChange, createConsenterUpdate, signConfigUpdate } from './config-update.ts';

@@ -13,7 +13,7 @@ import {
   requireOtherMachines,
 } from '../channel/counters.ts';
 import { checkMembersInModel, type ModelOrderer, membersInModel } from '../channel/fault-model.ts';
-import { requireMember } from '../machine/orderer-ids.ts';
+import { requireMember } from '../machine/network-file.ts';
 import { waitOut } from '../terminal/progress.ts';
 import {
   type CreateChange,

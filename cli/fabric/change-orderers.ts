@@ -16,7 +16,7 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { inEach } from '../channel/config-change.ts';
-import { idsUpTo, orderersMax, requireMember } from '../machine/orderer-ids.ts';
+import { idsUpTo, orderersMax, requireMember } from '../machine/network-file.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import {
   admitOrderer,

@@ -14,7 +14,7 @@ import { readMsp } from '../../ledger/fabric/msp/msp.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { createHome } from '../machine/create-home.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
+import { idsUpTo, orderersMax } from '../machine/network-file.ts';
 import { isFastPathDefault } from '../network/fast-path.ts';
 import { writeJson } from '../network/orderer-settings.ts';
 import { prepareCounter } from './counters.ts';

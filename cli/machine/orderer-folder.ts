@@ -1,5 +1,5 @@
-/** The folder of one orderer on this machine, whichever program runs it: settings, owner and process. */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+/** The folders of the orderers on this machine, whichever program runs them: settings, owner and process. */
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Owner } from '../../base/io/durable-write.ts';
 import { formatAddress } from '../../base/text.ts';
@@ -9,7 +9,7 @@ import { readTextFile } from '../../orderer/files/text-file.ts';
 import { loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
 import { readingSettings } from '../terminal/file-errors.ts';
 import { reachableHost } from './addresses.ts';
-import { findInstalledFolders, readUnitVariables, unitOrdererOf } from './unit.ts';
+import { readUnitVariables, unitHome, unitName, unitOrdererOf } from './unit.ts';
 
 /** The environment of the orderer in this folder: with the variables of the unit, if that runs it. */
 export function environmentOf(folder: string): NodeJS.ProcessEnv {
@@ -96,4 +96,42 @@ function findLockHolder(file: string): number | undefined {
   } catch {
     return undefined; // The folder has no ledger.
   }
+}
+
+/**
+ * The folders of the orderers that are installed on this machine, for a `home` without a network:
+ * those in it, or else those of the unit, unless `$VERBATIM_HOME` names another place.
+ */
+export function findInstalledFolders(home: string): string[] {
+  const folders = listOrdererFolders(home);
+  return folders.length > 0 || process.env['VERBATIM_HOME']
+    ? folders
+    : listOrdererFolders(unitHome);
+}
+
+/** The folders in `home` that have the settings of an orderer, by ascending number. */
+export function listOrdererFolders(home: string): string[] {
+  try {
+    return readdirSync(home)
+      .filter((name) => /^orderer\d+$/.test(name))
+      .sort((a, b) => a.length - b.length || (a < b ? -1 : 1))
+      .map((name) => join(home, name))
+      .filter((folder) => existsSync(join(folder, 'orderer.json')));
+  } catch {
+    return []; // It is missing, or closed to this user.
+  }
+}
+
+/** For a command that needs a network: what to use on this machine instead. Undefined if it has no orderer. */
+export function describeInstalled(home: string): string | undefined {
+  const [folder] = findInstalledFolders(home);
+  if (folder === undefined) return undefined;
+  if (existsSync(join(dirname(folder), 'card')))
+    return `This is the server of a member, with the orderer in ${folder}. \`verbatim consortium join\` starts it, and \`verbatim consortium stop\` stops it.`;
+  const id = unitOrdererOf(folder);
+  const tools =
+    id === undefined
+      ? `\`verbatim server start --home ${folder}\` runs it`
+      : `\`systemctl\` starts and stops it as ${unitName(id)}, \`journalctl --unit ${unitName(id)}\` shows its log`;
+  return `This machine has the orderer in ${folder}: ${tools}, and \`verbatim status\` shows its state. Commands that change the network belong on the administrator's machine.`;
 }

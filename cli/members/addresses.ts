@@ -4,8 +4,7 @@ import { Failure } from '../../base/failure.ts';
 import { formatAddress } from '../../base/text.ts';
 import { type Administration, fetchConfig } from '../channel/administration.ts';
 import { parseAddress } from '../machine/addresses.ts';
-import { environmentOf, readFolderConfig } from '../machine/orderer-folder.ts';
-import { listOrdererFolders } from '../machine/unit.ts';
+import { environmentOf, listOrdererFolders, readFolderConfig } from '../machine/orderer-folder.ts';
 import { findNetwork } from '../network/home.ts';
 import {
   type OrdererSettings,

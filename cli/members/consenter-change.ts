@@ -12,7 +12,7 @@ import { type CreateChange, changeConfig, checkChange } from '../channel/config-
 import { hasSameKey } from '../channel/counters.ts';
 import { accessToAll } from '../channel/network-channels.ts';
 import { confirmChain, type SurveyOptions } from '../client/chain-survey.ts';
-import { requireRemovable } from '../machine/orderer-ids.ts';
+import { requireRemovable } from '../machine/network-file.ts';
 import { identityOf } from '../network/create-network.ts';
 import { fetchChain } from '../network/health.ts';
 import { channelUrl } from '../network/home.ts';

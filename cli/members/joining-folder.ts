@@ -6,15 +6,15 @@ import { createWholeFolder } from '../../base/io/durable-folder.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { findEndpoints, type Survey } from '../channel/administration.ts';
-import { withoutBrackets } from '../machine/addresses.ts';
+import { requireFreePorts, withoutBrackets } from '../machine/addresses.ts';
 import { provideKey } from '../machine/durable-files.ts';
-import { requireFreePorts } from '../machine/ports.ts';
-import { createOrdererFolder, ordererKeyFile } from '../network/create-network.ts';
+import { createOrdererFolder } from '../network/create-network.ts';
 import {
   findOrdererFolders,
   joiningFile,
   type Network,
   ordererHome,
+  ordererKeyFile,
   ordererMsp,
   readOwnChain,
 } from '../network/home.ts';

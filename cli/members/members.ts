@@ -12,14 +12,13 @@ import {
   readChannelFile,
 } from '../channel/network-channels.ts';
 import { fetchReport, holdsKey } from '../client/installations.ts';
+import { idsUpTo, orderersMax, requireRoom } from '../machine/network-file.ts';
 import { findLedgerProcess } from '../machine/orderer-folder.ts';
-import { idsUpTo, orderersMax, requireRoom } from '../machine/orderer-ids.ts';
 import { unitName } from '../machine/unit.ts';
 import { readSeedCards } from '../network/card-file.ts';
 import { joinChannel } from '../network/channels.ts';
-import { ordererKeyFile } from '../network/create-network.ts';
 import { fetchCluster, requireSameClock } from '../network/health.ts';
-import { channelUrl, counterHome, findOrdererFolders } from '../network/home.ts';
+import { channelUrl, counterHome, findOrdererFolders, ordererKeyFile } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { laterSettingsOf, requireVersions } from '../network/versions.ts';
 import { provideCounter } from '../supervisor/counters.ts';

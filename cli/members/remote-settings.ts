@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import type { ClusterJson, InstallationJson } from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
 import { parseAddress } from '../machine/addresses.ts';
-import { listOrdererFolders } from '../machine/unit.ts';
+import { listOrdererFolders } from '../machine/orderer-folder.ts';
 import { clientsFile, findNetwork, metricsAddress } from '../network/home.ts';
 import {
   createSettings,

@@ -7,10 +7,14 @@ import { findEndpoints, type Survey } from '../channel/administration.ts';
 import { describeMissingKey, fetchReport, holdsKey } from '../client/installations.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { unitFolder, unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
-import { ordererKeyFile } from '../network/create-network.ts';
-import { fetchCluster } from '../network/health.ts';
-import { findNetwork, isOwnAddress, networkHome, sharedFiles } from '../network/home.ts';
-import { watchStarts } from '../network/starting-orderers.ts';
+import { fetchCluster, watchStarts } from '../network/health.ts';
+import {
+  findNetwork,
+  isOwnAddress,
+  networkHome,
+  ordererKeyFile,
+  sharedFiles,
+} from '../network/home.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { addressFlags, quoteForShell } from './addresses.ts';
 import { isListed } from './consenter-change.ts';

@@ -22,7 +22,7 @@ import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { createHome } from '../machine/create-home.ts';
 import { provideKey } from '../machine/durable-files.ts';
-import { idsUpTo } from '../machine/orderer-ids.ts';
+import { idsUpTo } from '../machine/network-file.ts';
 import { toCounterEntry } from '../supervisor/counters.ts';
 import { createOwnClients } from './clients.ts';
 import { isFastPathDefault } from './fast-path.ts';
@@ -37,6 +37,7 @@ import {
   type Network,
   openNetwork,
   ordererHome,
+  ordererKeyFile,
   ordererMsp,
   type Provider,
 } from './home.ts';
@@ -218,10 +219,6 @@ export function listedWriters(
 
 export const identityOf = ({ mspId, identity }: ConsenterEntry): Uint8Array =>
   serializedIdentity(mspId, identity);
-
-export const ordererKeyFile = (folder: string): string => join(folder, 'key.pem');
-
-export const nextKeyFile = (folder: string): string => `${ordererKeyFile(folder)}.next`;
 
 /** See `docs/compatibility.md`. */
 const storedFormat = 6;

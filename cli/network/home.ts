@@ -12,11 +12,11 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
-import { withoutBrackets } from '../machine/addresses.ts';
+import { operationsPortOffset, withoutBrackets } from '../machine/addresses.ts';
 import { type NetworkBase, readNetworkFile } from '../machine/network-file.ts';
 import { findNicAddress } from '../machine/nics.ts';
-import { operationsPortOffset } from '../machine/ports.ts';
-import { describeInstalled, unitHome } from '../machine/unit.ts';
+import { describeInstalled } from '../machine/orderer-folder.ts';
+import { unitHome } from '../machine/unit.ts';
 
 /** A new network in the place of a lost one would refuse its backup. */
 export const lostNetworkAdvice =
@@ -117,6 +117,10 @@ export const sharedFiles = (home: string): string[] => [
   ...[clientsFile, orderersTokenFile, caFile].map((file) => file(home)).filter(existsSync),
 ];
 export const ordererHome = (home: string, id: number): string => join(home, `orderer${id}`);
+
+export const ordererKeyFile = (folder: string): string => join(folder, 'key.pem');
+
+export const nextKeyFile = (folder: string): string => `${ordererKeyFile(folder)}.next`;
 /** The default of the setting `counter.socket` leads into this folder. */
 export const counterHome = (home: string, id: number): string => join(home, `counter${id}`);
 /** Exists in the folder of an orderer until the configs of all channels list the orderer, and it is ready. */

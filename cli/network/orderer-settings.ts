@@ -8,8 +8,8 @@ import { readTextFile } from '../../orderer/files/text-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { settingsRemedy } from '../../orderer/settings/settings-reader.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { idsUpTo } from '../machine/network-file.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
-import { idsUpTo } from '../machine/orderer-ids.ts';
 import {
   apiHost,
   apiPort,

@@ -5,12 +5,19 @@ import { type HealthJson, isUnusableCounter } from '../../api/formats/json-types
 import { Failure } from '../../base/failure.ts';
 import { reasonOf } from '../../client/request.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
+import { restPorts } from '../machine/addresses.ts';
 import { faultModelIn } from '../machine/network-file.ts';
-import { restPorts } from '../machine/ports.ts';
 import type { OrdererState } from '../supervisor/orderer-state.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
 import { joinChannel, listChannels } from './channels.ts';
-import { fetchCluster, fetchHeight, notReadyReasons, requestHealth } from './health.ts';
+import {
+  fetchCluster,
+  fetchHeight,
+  fetchOpening,
+  notReadyReasons,
+  openingOf,
+  requestHealth,
+} from './health.ts';
 import {
   apiUrl,
   channelFile,
@@ -21,7 +28,6 @@ import {
   ordererHome,
 } from './home.ts';
 import { findOtherMachine, requireThisMachine } from './other-machines.ts';
-import { fetchOpening, openingOf } from './starting-orderers.ts';
 
 /** The program of an orderer. */
 export const ordererProgram = join(import.meta.dirname, '../../orderer/main.js');

@@ -25,8 +25,7 @@ import {
 } from '../../orderer/host/operations/metric-registry.ts';
 import type { WriterSigner } from '../client/envelopes.ts';
 import { type Handler, problemOf } from './handler.ts';
-import { listHandlers } from './lists.ts';
-import { lookUpHandlers } from './look-ups.ts';
+import { listHandlers, lookUpHandlers } from './reads.ts';
 import { streamHandlers } from './streams.ts';
 import { submitTransactions } from './submit.ts';
 

@@ -13,8 +13,7 @@ import { toHex } from '../../base/text.ts';
 import { hasUnknownOutcome } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, splitList } from '../../ledger/envelope.ts';
-import { type Result, resolveRepeat } from '../client/repeated-inputs.ts';
-import { submitGroup } from '../client/submit-inputs.ts';
+import { type Result, resolveRepeat, submitGroup } from '../client/submit-inputs.ts';
 import { type Handler, knownCode, problemOf } from './handler.ts';
 
 const { sha256 } = nodeCrypto;

@@ -28,6 +28,7 @@ import {
   stopOrderer,
   stopServiceCounter,
 } from '../consortium/service.ts';
+import { requireFitMachine } from '../machine/addresses.ts';
 import {
   hasKey,
   provideKey,
@@ -35,15 +36,13 @@ import {
   writeDurably,
   writeSecret,
 } from '../machine/durable-files.ts';
-import { asOwner, readFolderConfig } from '../machine/orderer-folder.ts';
-import { requireFitMachine } from '../machine/ports.ts';
+import { asOwner, listOrdererFolders, readFolderConfig } from '../machine/orderer-folder.ts';
 import { probe } from '../machine/probe.ts';
-import { listOrdererFolders, unitFolder, unitHome, unitOrdererOf } from '../machine/unit.ts';
+import { unitFolder, unitHome, unitOrdererOf } from '../machine/unit.ts';
 import { type Addresses, setAddresses } from '../members/addresses.ts';
 import { keepOldFolder, requireRenamable } from '../members/procedure.ts';
 import { findOwnCard } from '../network/card-file.ts';
-import { nextKeyFile, ordererKeyFile } from '../network/create-network.ts';
-import { ownCardFile } from '../network/home.ts';
+import { nextKeyFile, ordererKeyFile, ownCardFile } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
 import { waitOut } from '../terminal/progress.ts';
 import {

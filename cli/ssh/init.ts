@@ -3,7 +3,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Failure } from '../../base/failure.ts';
 import { useCredentials } from '../client/credentials.ts';
-import { operationsPortOffset } from '../machine/ports.ts';
+import { operationsPortOffset } from '../machine/addresses.ts';
 import { withLock } from '../machine/processes.ts';
 import { readJoining } from '../members/joining-folder.ts';
 import { requireChannelName } from '../network/channels.ts';

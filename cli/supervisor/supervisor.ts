@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { Failure, throwFailures } from '../../base/failure.ts';
+import { findPortConflict } from '../machine/addresses.ts';
 import {
   exitReasonIn,
   type LaunchedProgram,
@@ -13,10 +14,8 @@ import {
   pidFileIn,
   stopTimeoutMs,
 } from '../machine/launch.ts';
-import { faultModelIn, type NetworkBase } from '../machine/network-file.ts';
+import { faultModelIn, idsUpTo, type NetworkBase, orderersMax } from '../machine/network-file.ts';
 import { findLedgerProcess } from '../machine/orderer-folder.ts';
-import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
-import { findPortConflict } from '../machine/ports.ts';
 import { findRunningPid, signalProcess, stopProcess, withLock } from '../machine/processes.ts';
 import { pauseAfterPoll } from '../terminal/progress.ts';
 import {

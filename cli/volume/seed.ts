@@ -22,15 +22,15 @@ import { keyFilesOf, loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { readTrustedGenesis } from '../client/connection.ts';
-import { provideKey, writeSecret } from '../machine/durable-files.ts';
-import { readFolderConfig } from '../machine/orderer-folder.ts';
 import {
   createFolderOrVolume,
   finishFolder,
   isBeingMoved,
   isVolumeRoot,
   listContent,
-} from '../machine/volume-root.ts';
+} from '../machine/create-home.ts';
+import { provideKey, writeSecret } from '../machine/durable-files.ts';
+import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { createOrdererFolder } from '../network/create-network.ts';
 import { settingsFile } from '../network/orderer-settings.ts';
 import { type AddRecord, addRecordFor, seedIdFile } from './seed-records.ts';

@@ -1,8 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import t from 'tap';
-import { chooseFiles } from '../../cli/backup/secrets.ts';
-import { basesOf, listSmallFiles } from '../../cli/backup/small-files.ts';
+import { basesOf, chooseFiles, listSmallFiles } from '../../cli/backup/small-files.ts';
 import { counterFolder, ordererFolder } from '../../cli/fabric/home.ts';
 import { counterHome, ordererHome } from '../../cli/network/home.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';

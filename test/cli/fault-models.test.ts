@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
 import type { Administration } from '../../cli/channel/administration.ts';
-import { requireRemovable } from '../../cli/machine/orderer-ids.ts';
+import { requireRemovable } from '../../cli/machine/network-file.ts';
 import { replaceMember } from '../../cli/members/consenter-change.ts';
 import { counterHome, readGenesisFile } from '../../cli/network/home.ts';
 import { listInstances } from '../../cli/restart/rest-block.ts';

@@ -5,8 +5,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
 import { adviseWithout } from '../../cli/fabric/orderers.ts';
+import { watchStarts } from '../../cli/network/health.ts';
 import { fetchChannelState } from '../../cli/network/orderers.ts';
-import { watchStarts } from '../../cli/network/starting-orderers.ts';
 import { waitForChannels } from '../../cli/restart/survivors.ts';
 import {
   findLoadingTask,

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { toHex } from '../../base/text.ts';
-import { nonceOf, resolveRepeat } from '../../cli/client/repeated-inputs.ts';
+import { nonceOf, resolveRepeat } from '../../cli/client/submit-inputs.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { commandLine, verbatim } from '../networks/command-line.ts';
 import { type FakeOptions, transactionIdOf, Writer } from '../support/fake-port.ts';

@@ -12,7 +12,7 @@ import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { checkProposal } from '../../cli/consortium/apply.ts';
 import { readProposal } from '../../cli/consortium/proposal-file.ts';
 import { provideKey } from '../../cli/machine/durable-files.ts';
-import { listOrdererFolders } from '../../cli/machine/unit.ts';
+import { listOrdererFolders } from '../../cli/machine/orderer-folder.ts';
 import { credentialsOfToken } from '../../cli/network/clients.ts';
 import {
   apiUrl,

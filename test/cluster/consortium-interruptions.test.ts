@@ -2,7 +2,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { listOrdererFolders } from '../../cli/machine/unit.ts';
+import { listOrdererFolders } from '../../cli/machine/orderer-folder.ts';
 import { createServers, type Server, untilReady } from '../networks/consortium.ts';
 import {
   addressOf,

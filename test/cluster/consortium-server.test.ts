@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
 import { provideKey } from '../../cli/machine/durable-files.ts';
-import { listOrdererFolders } from '../../cli/machine/unit.ts';
+import { listOrdererFolders } from '../../cli/machine/orderer-folder.ts';
 import { readSettingsFile, settingsFile, writeJson } from '../../cli/network/orderer-settings.ts';
 import { verbatim, withClockOff } from '../networks/command-line.ts';
 import { foundConsortium, type Server, untilReady } from '../networks/consortium.ts';

@@ -1,6 +1,6 @@
 /** The services of `deploy/compose/compose.yaml`, as Compose reads them. `built/compose.ts` runs them. */
 import t from 'tap';
-import { idsUpTo } from '../../cli/machine/orderer-ids.ts';
+import { idsUpTo } from '../../cli/machine/network-file.ts';
 import { outputOf, skipReason } from '../support/programs.ts';
 
 type Service = {

@@ -8,12 +8,9 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
 import { joinChannel } from '../../cli/network/channels.ts';
-import {
-  createGenesisBlock,
-  type NetworkOptions,
-  ordererKeyFile,
-} from '../../cli/network/create-network.ts';
+import { createGenesisBlock, type NetworkOptions } from '../../cli/network/create-network.ts';
 import * as home from '../../cli/network/home.ts';
+import { ordererKeyFile } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';

@@ -11,12 +11,12 @@ import { once } from 'node:events';
 import { blocksType } from '../../api/http/media-types.ts';
 import { pidFileIn } from '../../cli/machine/launch.ts';
 import { writePidFile } from '../../cli/machine/processes.ts';
-import { ordererKeyFile } from '../../cli/network/create-network.ts';
 import {
   apiPort,
   networkHome,
   openNetwork,
   ordererHome,
+  ordererKeyFile,
   ordererMsp,
 } from '../../cli/network/home.ts';
 import { settingsFile } from '../../cli/network/orderer-settings.ts';

@@ -5,7 +5,6 @@ import { cpSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
-import { ordererKeyFile } from '../../cli/network/create-network.ts';
 import {
   apiUrl,
   clientMsp,
@@ -13,6 +12,7 @@ import {
   type Network,
   openNetwork,
   ordererHome,
+  ordererKeyFile,
   readGenesisFile,
 } from '../../cli/network/home.ts';
 import { readSettingsFile, settingsFile, writeJson } from '../../cli/network/orderer-settings.ts';

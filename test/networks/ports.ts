@@ -3,7 +3,7 @@
  * a test in another process could take it.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { findPortConflict } from '../../cli/machine/ports.ts';
+import { findPortConflict } from '../../cli/machine/addresses.ts';
 import { acquireLock } from '../../cli/machine/processes.ts';
 
 /** A test, or whatever else can call a function when it ends. */

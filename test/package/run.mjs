@@ -24,7 +24,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { version } from '../../out/base/version.js';
-import { findFreeBasePort } from '../../out/cli/machine/ports.js';
+import { findFreeBasePort } from '../../out/cli/machine/addresses.js';
 import { skipReason, tryRelease } from '../../out/test/package/release.js';
 
 const here = dirname(fileURLToPath(import.meta.url));

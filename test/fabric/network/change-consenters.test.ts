@@ -24,7 +24,7 @@ import { createFabricNetwork, createOrderer } from '../../../cli/fabric/create-n
 import { administratorMspFolder, blockFile } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import type { ChannelState, ParticipationClient } from '../../../cli/fabric/participation.ts';
-import { idsUpTo } from '../../../cli/machine/orderer-ids.ts';
+import { idsUpTo } from '../../../cli/machine/network-file.ts';
 import { joinOrderer } from '../../../cli/members/members.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import type { CounterEntry } from '../../../ledger/counters.ts';

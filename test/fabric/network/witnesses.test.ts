@@ -21,7 +21,7 @@ import { participationClient } from '../../../cli/fabric/orderers.ts';
 import { ParticipationClient } from '../../../cli/fabric/participation.ts';
 import { restartChannel } from '../../../cli/fabric/restart.ts';
 import { fetchConfirmedBlock, witnessesOf } from '../../../cli/fabric/witnesses.ts';
-import { idsUpTo, orderersMax } from '../../../cli/machine/orderer-ids.ts';
+import { idsUpTo, orderersMax } from '../../../cli/machine/network-file.ts';
 import { systemRuntime } from '../../../client/system-runtime.ts';
 import { orderResult, toSubmissionResult } from '../../../fabric/channels/order-result.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
