@@ -13,6 +13,7 @@
  */
 import { createHash } from 'node:crypto';
 import { Failure } from '../../base/failure.ts';
+import type { CertifiedBlock } from '../../ledger/verify/audit.ts';
 
 export type ChannelEntry = {
   readonly name: string;
@@ -39,6 +40,8 @@ export type FileEntry = {
   readonly path: string;
 };
 
+export type SavedFile = FileEntry & { readonly bytes: Uint8Array };
+
 export type Contents = {
   readonly kind: 'rest' | 'fabric';
   /** The name of the orderer's folder. */
@@ -58,7 +61,7 @@ export type Contents = {
 export const serverFolders = ['anchors', 'channels', 'client', 'tls'];
 
 export const magic = Buffer.from('VBK1');
-export const recordKinds = { contents: 1, file: 2, block: 3, end: 4, summary: 5 } as const;
+const recordKinds = { contents: 1, file: 2, block: 3, end: 4, summary: 5 } as const;
 type RecordKind = keyof typeof recordKinds;
 
 /** A block has up to 100 MiB, which is Fabric's limit for a message. */
@@ -74,6 +77,9 @@ export type Gap = {
   /** False if the missing thing may never have existed. */
   readonly isCertain: boolean;
 };
+
+/** Finds out whether a backup lacks something that a restore needs. It gets each verified block from the oldest on. */
+export type ContentCheck = { add(block: CertifiedBlock): void; findGaps(): Gap[] };
 
 export class ArchiveWriter {
   readonly #write: Output;

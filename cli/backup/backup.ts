@@ -15,32 +15,36 @@ import {
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { localSnapshotFolder, ordererHome } from '../network/home.ts';
 import { Progress } from '../terminal/progress.ts';
-import { ArchiveWriter, type ChannelEntry, type Gap, type Output } from './archive.ts';
-import { type ContentCheck, checkChain } from './chain-check.ts';
 import {
+  ArchiveWriter,
+  type ChannelEntry,
+  type ContentCheck,
+  type Gap,
+  type Output,
+} from './archive.ts';
+import { checkChain } from './chain-check.ts';
+import {
+  type BackupSource,
   findHome,
   findLocalNetwork,
   findOrderer,
   folderIn,
   furtherChannelsIn,
   isNumbered,
-  type LocalNetwork,
   listChannels,
   listNames,
   type OrdererLocation,
   readLedgerFolder,
 } from './location.ts';
-import { LogCheck, readLogStart } from './log-start.ts';
+import { checkLog, readLogStart } from './log-start.ts';
 import { chooseFiles, readMemberKeys } from './small-files.ts';
 import {
+  checkSummary,
   openSummarizedLedger,
   type SummarizedLedger,
-  SummaryCheck,
   writeSummary,
 } from './summary.ts';
-import { TreeCheck } from './tree-check.ts';
-
-export type BackupSource = OrdererLocation & { readonly network?: LocalNetwork };
+import { checkTree } from './tree-check.ts';
 
 /** Blocks reach the ledger about 100 ms after their certificate. */
 const settleMs = 500;
@@ -130,15 +134,14 @@ export async function writeBackup(source: BackupSource, output: Output, withoutK
     const gaps = describeMissingChannels(source, channels);
     for (const [index, channel] of channels.entries()) {
       const [folder, { ledger, summary }] = [folders[index]!, ledgers[index]!];
-      const [tree, log] = [new TreeCheck(channel), new LogCheck(channel)];
-      const ids = new SummaryCheck(channel, summary, (why) => ledgerFailure(folder, why));
+      const [tree, log] = [checkTree(channel), checkLog(channel)];
+      const ids = checkSummary(channel, summary, (why) => ledgerFailure(folder, why));
       if (summary !== undefined) await writeSummary(archive, summary);
       await copyBlocks(folder, ledger, channel, archive, [tree, log, ids]);
       gaps.push(...log.findGaps(), ...ids.findGaps());
-      const gap = tree.findGap(findGatewayFolder(source, channel));
       const remedy =
         'Start or upgrade a gateway that has the tree, and back up again. If none has it any more, see docs/backup.md.';
-      if (gap !== undefined)
+      for (const gap of tree.findGaps(findGatewayFolder(source, channel)))
         gaps.push(gap.isCertain ? { ...gap, text: `${gap.text} ${remedy}` } : gap);
     }
     await archive.finish();
@@ -213,7 +216,7 @@ async function copyBlocks(
   console.error(
     `Copying and verifying ${height - oldest} blocks of channel "${name}" from ${folder} …`,
   );
-  const progress = new Progress(Number.POSITIVE_INFINITY);
+  const progress = new Progress();
   const blocks = ledger.blocks();
   const copyNext = async (): Promise<Uint8Array> => {
     const { value = empty } = await inLedger(folder, () => blocks.next());

@@ -10,19 +10,11 @@ import { parseRawDataBlock } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import type { ChainStart, NewBlock } from '../../ledger/store-interface.ts';
-import {
-  auditNextBlock,
-  type CertifiedBlock,
-  type Genesis,
-  readGenesis,
-} from '../../ledger/verify/audit.ts';
-import type { ChannelEntry } from './archive.ts';
-
-/** Finds out from the verified blocks whether a backup lacks something that a restore needs. */
-export type ContentCheck = { add(block: CertifiedBlock): void };
+import { auditNextBlock, type Genesis, readGenesis } from '../../ledger/verify/audit.ts';
+import type { ChannelEntry, ContentCheck } from './archive.ts';
 
 /** What a ledger has to do for a block: continue at `start`, and then append `block`. */
-export type CheckedBlock = {
+type CheckedBlock = {
   readonly start?: ChainStart | undefined;
   readonly block: NewBlock;
   /** The config that is in force after it. */

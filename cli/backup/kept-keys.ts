@@ -6,15 +6,15 @@ import { existsSync, readFileSync } from 'node:fs';
 import { isAbsolute, join, relative } from 'node:path';
 import { keptKeysFile } from '../../fabric/channels/kept-keys.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import type { FileEntry } from './archive.ts';
-import { type LocalNetwork, type OrdererLocation, readLedgerFolder } from './location.ts';
+import type { FileEntry, SavedFile } from './archive.ts';
+import { type BackupSource, readLedgerFolder } from './location.ts';
 import type { RestorePlan, RestoreTarget } from './targets.ts';
 
 /** Each entry is a certificate, followed by its key. */
 const splitKeptKeys = (text: string): string[] => text.split(/(?=-----BEGIN CERTIFICATE-----)/);
 
 /** The file of this orderer, and those of all orderers of its local network. */
-export function listKeptKeys({ kind, home }: OrdererLocation, network?: LocalNetwork): FileEntry[] {
+export function listKeptKeys({ kind, home, network }: BackupSource): FileEntry[] {
   if (kind !== 'fabric') return [];
   const filesOf = (orderer: string): string[] => {
     const folder = readLedgerFolder(orderer);
@@ -35,7 +35,7 @@ export function listKeptKeys({ kind, home }: OrdererLocation, network?: LocalNet
  * files, an existing one does not suffice: the orderer drops a key once the newest config no longer lists it.
  */
 export async function restoreKeptKeys(
-  files: readonly (FileEntry & { readonly bytes: Uint8Array })[],
+  files: readonly SavedFile[],
   { networkHome, bases }: RestorePlan,
   { home, dataFolder }: RestoreTarget,
 ): Promise<string[]> {

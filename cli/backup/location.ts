@@ -28,6 +28,8 @@ export type LocalNetwork = {
 
 export const settingsNames = { rest: 'orderer.json', fabric: 'orderer.yaml' } as const;
 
+export type BackupSource = OrdererLocation & { readonly network?: LocalNetwork };
+
 export const defaultNetworkHome = (kind: Contents['kind']): string =>
   kind === 'rest' ? networkHome() : fabricHome();
 

@@ -4,11 +4,10 @@
  */
 import { diskFolder } from '../../base/io/disk.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import type { CertifiedBlock } from '../../ledger/verify/audit.ts';
 import { StoredTree } from '../../proofs/log/stored-tree.ts';
 import { DamagedTileError, TreeFiles } from '../../proofs/log/tree-files.ts';
 import { decodeState, encodeState } from '../../proofs/log/tree-state.ts';
-import type { ChannelEntry, Gap } from './archive.ts';
+import type { ChannelEntry, ContentCheck } from './archive.ts';
 
 type Range = Pick<ChannelEntry, 'oldest' | 'height'>;
 
@@ -40,24 +39,17 @@ export async function restoreLogStart(folder: string, { logStart = '' }: Channel
 }
 
 /** Follows the configs of a channel in a backup, from the one that is in force at its oldest block. */
-export class LogCheck {
-  readonly #channel: ChannelEntry;
+export function checkLog({ name, oldest, logStart }: ChannelEntry): ContentCheck {
   /** True while the log in force has begun before the oldest block. */
-  #needsStart: boolean | undefined;
-
-  constructor(channel: ChannelEntry) {
-    this.#channel = channel;
-  }
-
-  add({ head }: CertifiedBlock): void {
-    const { settings } = head.config;
-    this.#needsStart = (this.#needsStart ?? this.#channel.oldest > 0) && settings.proofs;
-  }
-
-  findGaps(): Gap[] {
-    const { name, logStart } = this.#channel;
-    if (!this.#needsStart || logStart !== undefined) return [];
-    const text = `Channel "${name}" is pruned, and the orderer had no intact Merkle tree for its proofs. Back up an orderer that gives proofs. If all orderers are restored from this backup, switch the setting proofs off and on, which begins a new log.`;
-    return [{ text, isCertain: true }];
-  }
+  let needsStart: boolean | undefined;
+  return {
+    add({ head }) {
+      needsStart = (needsStart ?? oldest > 0) && head.config.settings.proofs;
+    },
+    findGaps() {
+      if (!needsStart || logStart !== undefined) return [];
+      const text = `Channel "${name}" is pruned, and the orderer had no intact Merkle tree for its proofs. Back up an orderer that gives proofs. If all orderers are restored from this backup, switch the setting proofs off and on, which begins a new log.`;
+      return [{ text, isCertain: true }];
+    },
+  };
 }

@@ -26,13 +26,13 @@ import { findRunningPid } from '../machine/processes.ts';
 import { unfinishedPrefix } from '../machine/unfinished-command.ts';
 import { channelFile } from '../network/home.ts';
 import { Progress } from '../terminal/progress.ts';
-import type { ArchiveReader, ChannelEntry, Contents, FileEntry, Gap } from './archive.ts';
+import type { ArchiveReader, ChannelEntry, Contents, Gap, SavedFile } from './archive.ts';
 import { checkChain } from './chain-check.ts';
 import { restoreKeptKeys } from './kept-keys.ts';
-import { LogCheck, restoreLogStart } from './log-start.ts';
+import { checkLog, restoreLogStart } from './log-start.ts';
 import { planReplacement, type Replacement, replaceLedger } from './replace-ledger.ts';
 import { findWritingStage, writeMissingFiles } from './small-files.ts';
-import { readSummary, SummaryCheck } from './summary.ts';
+import { checkSummary, readSummary } from './summary.ts';
 import {
   type ChannelSelection,
   channelFolderOf,
@@ -41,7 +41,7 @@ import {
   restoreRecordIn,
   selectChannels,
 } from './targets.ts';
-import { TreeCheck } from './tree-check.ts';
+import { checkTree } from './tree-check.ts';
 
 export type RestoreResult = ChannelSelection & {
   readonly gaps: readonly Gap[];
@@ -65,19 +65,14 @@ export async function readSmallFiles(archive: ArchiveReader, { files }: Contents
 export async function readChannel(archive: ArchiveReader, channel: ChannelEntry, store?: Store) {
   const { name, oldest, height } = channel;
   console.error(`Verifying ${height - oldest} blocks of channel "${name}" …`);
-  const progress = new Progress(Number.POSITIVE_INFINITY);
+  const progress = new Progress();
   let genesisBlock: Uint8Array | undefined;
   let newestConfig: ChannelConfig | undefined;
   const read = () => archive.read('block');
-  const [tree, log] = [new TreeCheck(channel), new LogCheck(channel)];
   const failure = (why: string) => archive.damage(why);
   const summary = await readSummary(archive, channel);
-  const ids = new SummaryCheck(channel, summary, failure);
-  for await (const { start, block, config } of checkChain(channel, read, failure, [
-    tree,
-    log,
-    ids,
-  ])) {
+  const checks = [checkTree(channel), checkLog(channel), checkSummary(channel, summary, failure)];
+  for await (const { start, block, config } of checkChain(channel, read, failure, checks)) {
     genesisBlock ??= block.parts[0];
     newestConfig = config;
     if (start) await store?.prune(start);
@@ -86,13 +81,8 @@ export async function readChannel(archive: ArchiveReader, channel: ChannelEntry,
     progress.update(block.number + 1, `  block ${block.number + 1} of ${height}`);
   }
   if (store) await whenDurable(store);
-  const gap = tree.findGap();
-  return {
-    genesisBlock: genesisBlock!,
-    config: newestConfig!,
-    summary,
-    gaps: [...(gap ? [gap] : []), ...log.findGaps(), ...ids.findGaps()],
-  };
+  const gaps = checks.flatMap((check) => check.findGaps());
+  return { genesisBlock: genesisBlock!, config: newestConfig!, summary, gaps };
 }
 
 /** `names`: the channels to restore, by default all that fit. */
@@ -269,7 +259,7 @@ async function buildLedger(
  * Returns the path of the file that it has written, if any. `configs`: the newest one of each restored channel.
  */
 async function restoreListedKey(
-  files: readonly (FileEntry & { readonly bytes: Uint8Array })[],
+  files: readonly SavedFile[],
   configs: readonly ChannelConfig[],
   { kind, home }: RestoreTarget,
 ): Promise<string[]> {

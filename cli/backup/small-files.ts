@@ -19,15 +19,9 @@ import { volumeEntry } from '../machine/create-home.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { ownCardFile } from '../network/home.ts';
-import { type Contents, type FileEntry, serverFolders } from './archive.ts';
+import { type Contents, type FileEntry, type SavedFile, serverFolders } from './archive.ts';
 import { listKeptKeys } from './kept-keys.ts';
-import {
-  type LocalNetwork,
-  listNames,
-  type OrdererLocation,
-  readLedgerFolder,
-  settingsNames,
-} from './location.ts';
+import { type BackupSource, listNames, readLedgerFolder, settingsNames } from './location.ts';
 
 /** The folder of each base; undefined if the files of that base are not wanted. */
 export type Bases = Readonly<Partial<Record<FileEntry['base'], string | undefined>>> & {
@@ -54,10 +48,7 @@ const state =
 /** Larger files are no settings or keys. */
 const fileBytesMax = 16 << 20;
 
-export function basesOf(
-  { kind, home }: OrdererLocation,
-  network?: Pick<LocalNetwork, 'home'>,
-): Bases {
+export function basesOf({ kind, home, network }: BackupSource): Bases {
   return {
     orderer: home,
     parent: kind === 'rest' ? dirname(home) : undefined,
@@ -103,7 +94,7 @@ export function findWritingStage({ base, path }: FileEntry): 'keys' | 'settings'
  * it may have a new key, or lack a token that was revoked.
  */
 export async function writeMissingFiles(
-  files: readonly (FileEntry & { readonly bytes: Uint8Array })[],
+  files: readonly SavedFile[],
   bases: Bases,
 ): Promise<string[]> {
   const written: string[] = [];
@@ -133,14 +124,14 @@ const serverSecrets =
  * the files that are left out only because they may be a member's key.
  */
 export function chooseFiles(
-  source: OrdererLocation & { readonly network?: LocalNetwork },
+  source: BackupSource,
   listedKeys: readonly string[],
   withoutKeys: boolean,
 ) {
-  const { kind, home, network } = source;
-  const bases = basesOf(source, network);
+  const { kind, home } = source;
+  const bases = basesOf(source);
   const folders = { ...bases, ...(kind === 'fabric' && { parent: readLedgerFolder(home) }) };
-  const files = [...listSmallFiles(kind, bases), ...listKeptKeys(source, network)]
+  const files = [...listSmallFiles(kind, bases), ...listKeptKeys(source)]
     .map((entry) => ({ ...entry, file: join(folders[entry.base]!, entry.path) }))
     .map((entry) => ({ ...entry, bytes: readFileSync(entry.file) }))
     .filter((entry) => !(withoutKeys && isSecret(entry)));

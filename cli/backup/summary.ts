@@ -5,7 +5,6 @@
 import { diskFolder } from '../../base/io/disk.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { type LedgerReader, openLedgerReader } from '../../ledger/store/ledger-reader.ts';
-import type { CertifiedBlock } from '../../ledger/verify/audit.ts';
 import {
   checkCertificate,
   decodeSummary,
@@ -14,7 +13,7 @@ import {
   type Summary,
 } from '../../orderer/pruning/summary.ts';
 import { readSummaryFile } from '../../orderer/pruning/summary-file.ts';
-import type { ArchiveReader, ArchiveWriter, ChannelEntry, Gap } from './archive.ts';
+import type { ArchiveReader, ArchiveWriter, ChannelEntry, ContentCheck } from './archive.ts';
 
 export type SummarizedLedger = {
   readonly ledger: LedgerReader;
@@ -62,40 +61,27 @@ export async function readSummary(
 }
 
 /** Verifies the summary of a channel against its blocks, or finds out whether these suffice without one. */
-export class SummaryCheck {
-  readonly #channel: ChannelEntry;
-  readonly #summary: Summary | undefined;
-  readonly #failure: (why: string) => Error;
-  #envelopeCount = 0;
-  #hasSummaries = false;
-  #lacksIds = false;
-
-  constructor(
-    channel: ChannelEntry,
-    summary: Summary | undefined,
-    failure: (why: string) => Error,
-  ) {
-    this.#channel = channel;
-    this.#summary = summary;
-    this.#failure = failure;
-  }
-
-  add({ head, newBlock }: CertifiedBlock): void {
-    const why =
-      this.#summary?.height === head.height ? checkCertificate(this.#summary, head) : undefined;
-    if (why !== undefined) throw this.#failure(why);
-    const { window, duplicateWindow } = head.config.settings;
-    this.#envelopeCount += newBlock.envelopeIds.length / 32;
-    this.#hasSummaries ||= hasSummaries(head.config);
-    this.#lacksIds =
-      this.#envelopeCount <= duplicateWindow || head.height - this.#channel.oldest < window;
-  }
-
-  findGaps(): Gap[] {
-    const { name, oldest } = this.#channel;
-    if (oldest <= 1 || this.#summary !== undefined || !this.#hasSummaries || !this.#lacksIds)
-      return [];
-    const text = `Channel "${name}" is pruned, and the orderer had no intact summary of the pruned blocks. If all orderers are restored from this backup, they order nothing. Back up another orderer, or let \`verbatim server scrub\` repair this one while it runs.`;
-    return [{ text, isCertain: true }];
-  }
+export function checkSummary(
+  { name, oldest }: ChannelEntry,
+  summary: Summary | undefined,
+  failure: (why: string) => Error,
+): ContentCheck {
+  let envelopeCount = 0;
+  let isSummarized = false;
+  let lacksIds = false;
+  return {
+    add({ head, newBlock }) {
+      const why = summary?.height === head.height ? checkCertificate(summary, head) : undefined;
+      if (why !== undefined) throw failure(why);
+      const { window, duplicateWindow } = head.config.settings;
+      envelopeCount += newBlock.envelopeIds.length / 32;
+      isSummarized ||= hasSummaries(head.config);
+      lacksIds = envelopeCount <= duplicateWindow || head.height - oldest < window;
+    },
+    findGaps() {
+      if (oldest <= 1 || summary !== undefined || !isSummarized || !lacksIds) return [];
+      const text = `Channel "${name}" is pruned, and the orderer had no intact summary of the pruned blocks. If all orderers are restored from this backup, they order nothing. Back up another orderer, or let \`verbatim server scrub\` repair this one while it runs.`;
+      return [{ text, isCertain: true }];
+    },
+  };
 }

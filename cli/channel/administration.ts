@@ -68,7 +68,7 @@ export async function openAdministration(key?: string): Promise<Administration> 
  * processes.
  */
 export async function findRemoteUrls(): Promise<string[] | undefined> {
-  const network = findNetwork(networkHome());
+  const network = findNetwork();
   if (network === undefined && existsSync(ownCardFile(networkHome()))) return networkUrls();
   if (!process.env['VERBATIM_API'] && network?.hosts === undefined) return undefined;
   const urls = networkUrls();
@@ -116,10 +116,15 @@ export async function surveyNetwork(
 ): Promise<Survey> {
   const administration = given ?? (await openAdministration());
   const { urls } = accessTo(administration, undefined);
-  const { config, responders } = await fetchMembers(urls, options);
-  const installations = await fetchInstallations(responders);
-  const responding = responders.length > 0 ? responders.map(({ url }) => url) : urls;
-  return { ...administration, urls: responding, config, responders, installations };
+  const survey = await surveyUnder({ ...administration, urls }, await fetchConfig(urls, options));
+  const { responders } = survey;
+  return responders.length > 0 ? { ...survey, urls: responders.map(({ url }) => url) } : survey;
+}
+
+/** The survey under a given config, which in a chain restart only a single survivor may have. */
+export async function surveyUnder(access: Administration, config: ChannelConfig): Promise<Survey> {
+  const responders = await findResponders(access.urls, config);
+  return { ...access, config, responders, installations: await fetchInstallations(responders) };
 }
 
 /** API URLs of the members, as the running orderers know them. */

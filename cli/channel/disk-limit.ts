@@ -23,7 +23,7 @@ import { restRemedy } from '../network/recommended-settings.ts';
 import type { Administration } from './administration.ts';
 
 /** A limit, and how many channels share it. */
-export type Limit = { readonly bytes: number; readonly channelCount: number };
+type Limit = { readonly bytes: number; readonly channelCount: number };
 
 /** What a limit means for one channel. `change` is undefined if its settings fit already. */
 export type ChannelFit = {

@@ -10,8 +10,7 @@ import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FaultModelName, faultModelOf, liarsMax } from '../../ledger/fault-model.ts';
-import { configsUpTo } from '../../ledger/verify/anchor.ts';
-import { readAnchorFile } from '../client/anchors.ts';
+import { genesisOf, readAnchorFile } from '../client/anchors.ts';
 import { channelInUrls, readTrustedGenesis } from '../client/connection.ts';
 import type { Responder } from '../client/responders.ts';
 import { writeDurably } from '../machine/durable-files.ts';
@@ -47,7 +46,7 @@ import {
 import { findClientKey, requireOwnRules } from './writers.ts';
 
 /** The channels of each orderer that responds, by its id. */
-export type ChannelLists = ReadonlyMap<number, readonly ChannelJson[]>;
+type ChannelLists = ReadonlyMap<number, readonly ChannelJson[]>;
 
 /** The settings of a new channel that were given. */
 type ChannelOptions = {
@@ -144,7 +143,7 @@ export async function prepareChange(survey: Survey, createChange: CreateChange) 
 /** Block 0 of a further channel. It is never fetched from an orderer, which could forge it. */
 export function readChannelFile(home: string, name: string): Uint8Array {
   const file = channelFile(home, name);
-  if (existsSync(file)) return configsUpTo(readAnchorFile(file))[0]!.bytes;
+  if (existsSync(file)) return genesisOf(readAnchorFile(file)).bytes;
   throw new Failure(
     'configuration',
     `The orderers have a channel "${name}", and its block 0 is not in ${file}. Copy that file from the machine on which the channel was added.`,
@@ -276,11 +275,13 @@ async function createGenesis(
     administrators,
     spares,
     clientKey: findClientKey(survey.home),
-    fastPath: fastPath ?? (isFastPathDefault && isSupported('fastPath')),
-    strictBlocks: isSupported('strictBlocks'),
-    hardened: isSupported('hardened'),
-    proofs: isSupported('proofs') && consenters.every(({ key }) => key.algorithm === 'ed25519'),
-    faultModel: faultModel.name,
+    settings: {
+      fastPath: fastPath ?? (isFastPathDefault && isSupported('fastPath')),
+      strictBlocks: isSupported('strictBlocks'),
+      hardened: isSupported('hardened'),
+      proofs: isSupported('proofs') && consenters.every(({ key }) => key.algorithm === 'ed25519'),
+      faultModel: faultModel.name,
+    },
   });
 }
 

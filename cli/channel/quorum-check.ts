@@ -25,7 +25,7 @@ type VoterCount = {
 };
 
 /** What differs between the kinds of network. */
-export type Voters = {
+type Voters = {
   /** The fault models of the config in force, and of the next one. */
   readonly before: FaultModel;
   readonly after: FaultModel;

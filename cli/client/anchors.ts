@@ -7,6 +7,7 @@ import { armoredBytesMax, hasArmor } from '../../base/armor.ts';
 import { attempt, messageOf } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { replaceFile, withEnding } from '../../base/io/durable-write.ts';
+import { toHex } from '../../base/text.ts';
 import {
   configsUpTo,
   descendsFrom,
@@ -32,6 +33,11 @@ export const ownAnchorFile = (home: string, channel: string): string =>
 
 /** The files from which this command has read a root of trust. */
 export const trustedFiles = new Set<string>();
+
+export const genesisOf = (config: VerifiedConfig): VerifiedConfig => configsUpTo(config)[0]!;
+
+/** The hash of block 0 in hex, by which orderers and files name a chain. */
+export const genesisHashOf = (config: VerifiedConfig): string => toHex(genesisOf(config).hash);
 
 /** Reads an anchor or a block 0. `remedy`: what replaces the file if it is missing. */
 export function readAnchorFile(file: string, remedy?: string): VerifiedConfig {
@@ -72,7 +78,7 @@ export function findOwnAnchor(
   if (saved === undefined || saved.channel !== name) return first;
   if (first === undefined) return saved;
   // The channel may have been created again, or the operator may have installed a later anchor.
-  const isSameChain = configsUpTo(saved)[0]!.history === configsUpTo(first)[0]!.history;
+  const isSameChain = genesisOf(saved).history === genesisOf(first).history;
   return isSameChain && saved.block > first.block ? saved : first;
 }
 

@@ -12,7 +12,6 @@ import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';
 import { httpSource } from '../../client/http-source.ts';
 import {
-  configsUpTo,
   descendsFrom,
   readBlock,
   rootOf,
@@ -33,6 +32,7 @@ import { channelFile, genesisFile, networkHome } from '../network/home.ts';
 import {
   advanceOwnAnchor,
   findOwnAnchor,
+  genesisHashOf,
   isAnchorFile,
   ownAnchorFile,
   rootFiles,
@@ -48,7 +48,7 @@ import { findListedMembers, findResponders } from './responders.ts';
  */
 export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig> {
   const { channel, files, local } = findLocalRoot(urls);
-  const localHash = local && toHex(configsUpTo(local)[0]!.hash);
+  const localHash = local && genesisHashOf(local);
   const distinct = [...new Set(urls)];
   const needed = witnessesAmong(distinct.length);
   // Without a block 0 on this machine, a liar would choose it if the others are too late.

@@ -71,7 +71,7 @@ export function networkUrls(): string[] {
   if (addresses.length > 0) return addresses.map(parseUrl);
   const pass = findPass();
   if (pass) return [...pass.orderers.keys()];
-  const network = findNetwork(networkHome());
+  const network = findNetwork();
   if (network) return network.orderers.map((id) => apiUrl(network, id));
   const installed = findInstalledConfig(networkHome());
   if (installed) return [ownApiUrl(installed)];
@@ -146,7 +146,7 @@ export function createClient(
 
 /** The option that names the root of trust. */
 export const genesisOption = () =>
-  new Option('--genesis <file>', "trusted block 0 or anchor of the chain (default: the network's)");
+  new Option('--genesis <file>', "trusted block 0, or a trust anchor (default: the network's)");
 
 /**
  * Reads block 0 or an anchor from the file, else from the local network. Never fetched from an orderer, because
@@ -251,7 +251,7 @@ function startAdvice(): string {
 
 /** Undefined also if network.json is damaged, because a command with a URL works without that file. */
 function readNetwork(): Network | undefined {
-  return attempt(() => findNetwork(networkHome()));
+  return attempt(() => findNetwork());
 }
 
 /** The reason why `fetch` failed is in the cause of its error. */

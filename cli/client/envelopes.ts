@@ -22,7 +22,7 @@ import { isBlank, readLines } from './lines.ts';
 const groupItemsMax = 1_000;
 const groupBytesMax = 8 << 20;
 
-export type SignOptions = {
+type SignOptions = {
   /** Private key file. Default: the key of the local network's client. */
   readonly key?: string;
   /** Instead of `key` and `msp`: an identity of Hyperledger Fabric. */
@@ -44,7 +44,7 @@ export type WriterSigner = SignData & {
 export function createEnvelopeSigner({
   key,
   identity,
-  msp = defaultMsp(networkHome(), key),
+  msp = defaultMsp(key),
   channel,
 }: SignOptions): WriterSigner {
   const home = networkHome();

@@ -24,7 +24,7 @@ export const pollMs = 200;
 /** `bytes`: without the line feed. `number`: from 1 in each file. */
 export type Line = { readonly bytes: Buffer; readonly number: number; readonly fileIndex: number };
 
-export type FollowerPort = {
+type FollowerPort = {
   store(position: FollowedPosition): Promise<void>;
   /** Lines are not submitted, or may not be. It is called before the position passes them, so a kill cannot hide that. */
   onLoss(message: string): void;

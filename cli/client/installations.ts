@@ -11,7 +11,7 @@ import { publicKeyId } from '../../ledger/public-key.ts';
 import { fetchChain, fetchJson } from '../network/health.ts';
 import type { Responder } from './responders.ts';
 
-export type Report =
+type Report =
   /** `installation.keys` has only keys whose proofs are valid. */
   | { readonly kind: 'reported'; readonly installation: InstallationJson }
   /** It responds, but has no such route, or does not open it to this client. */

@@ -1,5 +1,5 @@
 /** Lets a command that reads a transaction take its idempotency key in place of its ID. */
-import { type CommandUnknownOpts, InvalidArgumentError, Option } from 'commander';
+import { Command, type CommandUnknownOpts, InvalidArgumentError, Option } from 'commander';
 import { normalisePem } from '../../api/formats/idempotency-keys.ts';
 import { Failure } from '../../base/failure.ts';
 import type { KeyQuery } from '../../client/prover.ts';
@@ -7,21 +7,10 @@ import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { defaultMsp } from '../network/card-file.ts';
 import { keyFile, networkHome } from '../network/home.ts';
-import { integerParser } from '../terminal/output.ts';
+import { type FlagsOf, integerParser } from '../terminal/output.ts';
 import { findProblem, readTrustedGenesis } from './connection.ts';
 import { loadMspIdentity } from './envelopes.ts';
 import { openClient } from './readers.ts';
-
-type KeyFlags = {
-  readonly idempotencyKey?: string;
-  readonly line?: number;
-  readonly index?: number;
-  readonly key?: string;
-  readonly mspFolder?: string;
-  readonly msp?: string;
-  readonly client?: string | true;
-  readonly genesis?: string;
-};
 
 /** An empty name mostly comes from a variable that is not set, and would be shared by unrelated inputs. */
 export function parseIdempotencyKey(text: string): string {
@@ -29,32 +18,38 @@ export function parseIdempotencyKey(text: string): string {
   return text;
 }
 
+const keyOptions = () =>
+  new Command()
+    .option(
+      '--idempotency-key <name>',
+      'in place of the ID: the key of the submission',
+      parseIdempotencyKey,
+    )
+    .option('--line <number>', 'the line, after `submit --lines`', integerParser(1, 1e15 - 1))
+    .option(
+      '--index <number>',
+      'which file, rotation or item of a list, from 0 (default: 0)',
+      integerParser(0, 1e15 - 1),
+    )
+    .option(
+      '--key <file>',
+      "the signer's public or private key, or its certificate (default: that of the network's client)",
+    )
+    .addOption(new Option('--msp-folder <folder>', "the signer's MSP folder").conflicts('key'))
+    .option('--msp <name>', "the signer's MSP id")
+    .addOption(
+      new Option(
+        '--client [name]',
+        'an orderer has signed for this client (default: the one of this command)',
+      ).conflicts(['key', 'mspFolder', 'msp', 'line']),
+    );
+
+type KeyFlags = FlagsOf<typeof keyOptions> & { readonly genesis?: string };
+
 /** `command` has the ID as its first argument. Its action then gets the ID that is proved to belong to the key. */
 export function withKeyLookUp(command: CommandUnknownOpts): CommandUnknownOpts {
   command.registeredArguments[0]!.argOptional();
-  const options = [
-    new Option(
-      '--idempotency-key <name>',
-      'in place of the ID: the key of the submission',
-    ).argParser(parseIdempotencyKey),
-    new Option('--line <number>', 'the line, after `submit --lines`').argParser(
-      integerParser(1, 1e15 - 1),
-    ),
-    new Option(
-      '--index <number>',
-      'which file, rotation or item of a list, from 0 (default: 0)',
-    ).argParser(integerParser(0, 1e15 - 1)),
-    new Option(
-      '--key <file>',
-      "the signer's public or private key, or its certificate (default: that of the network's client)",
-    ),
-    new Option('--msp-folder <folder>', "the signer's MSP folder").conflicts('key'),
-    new Option('--msp <name>', "the signer's MSP id"),
-    new Option(
-      '--client [name]',
-      'an orderer has signed for this client (default: the one of this command)',
-    ).conflicts(['key', 'mspFolder', 'msp', 'line']),
-  ];
+  const { options } = keyOptions();
   for (const option of options) command.addOption(option.helpGroup('To find it by its key:'));
   return command.hook('preAction', async () => {
     const flags = command.opts() as KeyFlags;
@@ -90,9 +85,8 @@ async function findId(idempotencyKey: string, flags: KeyFlags): Promise<string> 
 async function chooseSigner({ key, mspFolder, msp, client }: KeyFlags): Promise<Partial<KeyQuery>> {
   if (client !== undefined) return client === true ? {} : { client };
   if (mspFolder !== undefined) return loadMspIdentity(mspFolder, msp);
-  const home = networkHome();
-  const file = key ?? keyFile(home, 'client');
+  const file = key ?? keyFile(networkHome(), 'client');
   const text = readTextFile(file, 'name the public key of the signer with --key');
   const certificate = normalisePem(text) === undefined ? loadIdentity(file).publicKeyPem : text;
-  return { certificate, msp: msp ?? defaultMsp(home, key) };
+  return { certificate, msp: msp ?? defaultMsp(key) };
 }

@@ -33,17 +33,8 @@ export type ProvenTransaction = {
  */
 type CreatorProof = 'writer' | 'key' | 'orderer' | 'none';
 
-export type ProvenTransactionJson = {
-  readonly id: string;
-  readonly block: { readonly number: string; readonly index: number; readonly time: string | null };
-  readonly type: string;
-  readonly creator: CreatorJson;
-  readonly creatorProof: CreatorProof;
-  /** In base64. */
-  readonly data: string;
-};
-
-export function provenTransactionJson(proven: ProvenTransaction): ProvenTransactionJson {
+/** `data` is in base64. */
+export function provenTransactionJson(proven: ProvenTransaction) {
   const { data, ...members } = describe(proven);
   return { ...members, data: toBase64(data) };
 }

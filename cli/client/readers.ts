@@ -50,13 +50,18 @@ export async function findGatewayOrderers(given: readonly string[], genesis: Uin
 
 /** A client that verifies what it reads. Without a trusted block 0, it also accepts that of another network. */
 export async function openClient(trusted?: Uint8Array): Promise<Client> {
+  const { given, urls, genesis } = await findSources(trusted);
+  return createClient(urls, genesis, { isFirstArchive: new Set(given).size === 1 });
+}
+
+async function findSources(trusted?: Uint8Array) {
   const given = ordererUrls();
   const { genesis, isTrusted } = trusted
     ? { genesis: trusted, isTrusted: true }
     : await findGenesis(given);
   // Whoever has chosen block 0 has also chosen the addresses of the members, so they get no request.
   const urls = isTrusted ? (await findOrderers(given, genesis, memberTimeoutMs)).urls : given;
-  return createClient(urls, genesis, { isFirstArchive: new Set(given).size === 1 });
+  return { given, urls, genesis };
 }
 
 /** For receipts and proofs, which must be of the local network if there is one. */
@@ -87,9 +92,7 @@ const widerClients = new WeakMap<Client, Promise<Client | undefined>>();
 /** For a submitting client: one that also asks the other members, if the given orderers are too few. */
 export function findWiderClient(client: Client): Promise<Client | undefined> {
   const open = async () => {
-    const given = ordererUrls();
-    const { genesis, isTrusted } = await findGenesis(given);
-    const urls = isTrusted ? (await findOrderers(given, genesis, memberTimeoutMs)).urls : given;
+    const { given, urls, genesis } = await findSources();
     return urls.length > given.length ? createClient(urls, genesis) : undefined;
   };
   // A listed writer may lack the right to read. Its client has then proved no block, and has said so.

@@ -11,7 +11,7 @@ import { systemRuntime } from '../../client/system-runtime.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { fetchCluster, requestTimeoutMs } from '../network/health.ts';
-import { apiUrl, findNetwork, inChannelOf, networkHome } from '../network/home.ts';
+import { apiUrl, findNetwork, inChannelOf } from '../network/home.ts';
 import { noteAddresses } from './credentials.ts';
 
 /** An orderer that responds as a member of the channel. */
@@ -131,7 +131,7 @@ export function urlsOf(
     const endpoint = other.cluster.members.find((member) => member.id === id)?.endpoint;
     if (endpoint) namers.set(endpoint, (namers.get(endpoint) ?? new Set()).add(other.id));
   }
-  const recorded = attempt(() => apiUrl(findNetwork(networkHome())!, id));
+  const recorded = attempt(() => apiUrl(findNetwork()!, id));
   const named = [...namers]
     .filter(([endpoint, { size }]) => size > Math.max(1, faultModel.b) || endpoint === recorded)
     .sort(([, a], [, b]) => b.size - a.size)

@@ -16,7 +16,7 @@ import { findProblem, requestFailure } from './connection.ts';
 import { describeInput, groupEnvelopes, type Input, type SignData } from './envelopes.ts';
 import { findWiderClient } from './readers.ts';
 
-export type SubmitSettings = {
+type SubmitSettings = {
   readonly wait: TransactionStage;
   /** In seconds, for each request. */
   readonly timeout: number;

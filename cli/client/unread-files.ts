@@ -43,7 +43,7 @@ export class PathWatch {
 }
 
 /** The step from a file that is read to its end to the one that its name suggests as the next. */
-export type Step = {
+type Step = {
   /** All files beside the log that may be rotated ones, with the oldest first. */
   readonly rotated: readonly RotatedFile[];
   /** Undefined if the file has left the folder. */

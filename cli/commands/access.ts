@@ -83,9 +83,8 @@ export const tlsCommand = new Command('tls')
     const isComplete = certificate !== undefined && key !== undefined;
     if (off ? Object.keys(flags).length > 0 : !isComplete)
       throw new Failure('usage', 'Name --certificate and --key, or only --off.');
-    const { home } = openNetwork(networkHome());
-    await setTls(openNetwork(home), isComplete ? { ...flags, certificate, key } : undefined);
-    const network = openNetwork(home);
+    await setTls(openNetwork(), isComplete ? { ...flags, certificate, key } : undefined);
+    const network = openNetwork();
     const next =
       network.hosts === undefined
         ? 'Start the network with `verbatim network up`.'

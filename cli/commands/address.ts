@@ -32,7 +32,7 @@ export const addressCommand = new Command('address')
   .action(async (id, { home, ...addresses }) => {
     if (Object.keys(addresses).length === 0)
       throw new Failure('usage', 'Name at least one of --api, --transport and --fallback.');
-    const isAdministrator = home === undefined && findNetwork(networkHome())?.hosts !== undefined;
+    const isAdministrator = home === undefined && findNetwork()?.hosts !== undefined;
     if (isAdministrator) {
       await recordAddresses(networkHome(), id, addresses);
       console.log(
@@ -61,8 +61,8 @@ export const publishCommand = changeCommand('publish')
   });
 
 function findFolders(): string[] {
-  const installed = findNetwork(networkHome()) ? [] : findInstalledFolders(networkHome());
-  return installed.length > 0 ? installed : listOrdererFolders(openNetwork(networkHome()).home);
+  const installed = findNetwork() ? [] : findInstalledFolders(networkHome());
+  return installed.length > 0 ? installed : listOrdererFolders(openNetwork().home);
 }
 
 /**

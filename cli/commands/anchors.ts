@@ -11,7 +11,13 @@ import { confirmChain } from '../client/chain-survey.ts';
 import { genesisOption, ordererUrls, readTrustedGenesis } from '../client/connection.ts';
 import { reportingRejection } from '../client/saved-files.ts';
 import { openSigner, signingCommand } from '../consortium/signer.ts';
-import { exampleHelp, integerParser, printData, printRestarts } from '../terminal/output.ts';
+import {
+  exampleHelp,
+  integerParser,
+  parseWholeNumber,
+  printData,
+  printRestarts,
+} from '../terminal/output.ts';
 
 function describeAnchor(config: VerifiedConfig): string {
   const members = config.consortium?.members.map(({ name }) => name).join(', ');
@@ -21,11 +27,7 @@ function describeAnchor(config: VerifiedConfig): string {
 export const getAnchor = new Command('anchor')
   .description('print the config in force as a root of trust, which takes the place of block 0')
   .addOption(genesisOption())
-  .option(
-    '--block <number>',
-    'the config after this block',
-    integerParser(0, Number.MAX_SAFE_INTEGER),
-  )
+  .option('--block <number>', 'the config after this block', parseWholeNumber)
   .addHelpText('after', exampleHelp('verbatim get anchor > main.anchor'))
   .action(async ({ genesis, block = Number.POSITIVE_INFINITY }) => {
     const survey = await confirmChain(ordererUrls(), { genesis: readTrustedGenesis(genesis) });

@@ -7,11 +7,9 @@ import { attempt } from '../../base/attempt.ts';
 import { Failure, throwFailures } from '../../base/failure.ts';
 import { syncEntry } from '../../base/io/durable-folder.ts';
 import { withEnding } from '../../base/io/durable-write.ts';
-import { toHex } from '../../base/text.ts';
 import { witnessedNumber } from '../../client/light/witnesses.ts';
 import { deletionMessage } from '../../ledger/channel-deletion.ts';
 import { votersOf } from '../../ledger/config/administrators.ts';
-import { configsUpTo } from '../../ledger/verify/anchor.ts';
 import {
   changeNetwork,
   fetchConfig,
@@ -27,6 +25,7 @@ import {
   findJoined,
   findSilent,
 } from '../channel/network-channels.ts';
+import { genesisHashOf } from '../client/anchors.ts';
 import type { Responder } from '../client/responders.ts';
 import { fetchDeletionChallenge, leaveChannel, requireChannelName } from '../network/channels.ts';
 import { grantAdministratorRole } from '../network/clients.ts';
@@ -181,7 +180,7 @@ async function openApprover({ urls, adminKey }: Survey, channel: string, isRequi
   const find = () => findAdministrator(config, adminKey).signer;
   const signer = isRequired ? find() : attempt(find);
   if (signer === undefined || votersOf(config).quorum > 1) return undefined;
-  const network = toHex(configsUpTo(config)[0]!.hash);
+  const network = genesisHashOf(config);
   return async ({ url, id: orderer }: Responder): Promise<Uint8Array | undefined> => {
     const challenge = await fetchDeletionChallenge(url, orderer);
     if (challenge === undefined) return undefined;

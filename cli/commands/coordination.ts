@@ -3,11 +3,7 @@ import { Command } from 'commander';
 import { probeCommand, startCommand } from '../coordination/gateway-commands.ts';
 import { lockCommands } from '../coordination/lock-commands.ts';
 import { nodeCommands } from '../coordination/node-commands.ts';
-import {
-  importCommand,
-  limitsCommand,
-  snapshotCommand,
-} from '../coordination/operator-commands.ts';
+import { operatorCommands } from '../coordination/operator-commands.ts';
 import { exampleHelp } from '../terminal/output.ts';
 
 const coordination = new Command('coordination')
@@ -22,8 +18,13 @@ const coordination = new Command('coordination')
     ),
   );
 
-const operatorCommands = [probeCommand, limitsCommand, snapshotCommand, importCommand];
-for (const command of [startCommand, ...nodeCommands, ...lockCommands, ...operatorCommands])
+for (const command of [
+  startCommand,
+  ...nodeCommands,
+  ...lockCommands,
+  probeCommand,
+  ...operatorCommands,
+])
   coordination.addCommand(command);
 
 export const commands = [coordination];

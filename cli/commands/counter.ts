@@ -43,11 +43,12 @@ async function explaining<T>(kind: Failure['kind'], work: () => T | Promise<T>):
     const failure = fileFailure(error);
     if (failure instanceof Failure) throw failure;
     const { message } = error as Error;
-    throw new Failure(kind, `${message.replace(/^[a-z]+ /, (word) => capitalise(word))}.`);
+    throw new Failure(
+      kind,
+      `${message.replace(/^[a-z]+ /, (word) => word[0]!.toUpperCase() + word.slice(1))}.`,
+    );
   }
 }
-
-const capitalise = (word: string): string => word[0]!.toUpperCase() + word.slice(1);
 
 function requireHome(home: string | undefined): string {
   if (home === undefined) throw new Failure('usage', 'Name the counter by --home or by --socket.');

@@ -12,9 +12,7 @@ import {
   loadAdministrator,
   removeConsenter,
   replaceConsenter,
-  type Switch,
   signChange,
-  switchSetting,
 } from '../fabric/change-consenters.ts';
 import {
   changeFaultModel,
@@ -26,6 +24,7 @@ import {
   changeSwitch,
   removeOrderer,
   replaceOrderer,
+  type Switch,
 } from '../fabric/change-orderers.ts';
 import { readCertificates } from '../fabric/create-network.ts';
 import { type FabricNetwork, fabricHome, openFabricNetwork } from '../fabric/home.ts';
@@ -41,6 +40,7 @@ import { normaliseAddress, parseAddress } from '../machine/addresses.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { faultModelIn, requireMember } from '../machine/network-file.ts';
 import { withLock } from '../machine/processes.ts';
+import { withImpliedSettings } from '../network/versions.ts';
 import {
   countersOption,
   describeFaultModel,
@@ -240,7 +240,7 @@ const switchCommand = (name: string, setting: Switch, title: string) =>
           await changeSwitch(network, setting, isOn);
           return `The ${title} is ${isOn ? 'on' : 'off'}.`;
         },
-        other: (config) => switchSetting(config, setting, isOn),
+        other: () => withImpliedSettings({ [setting]: isOn }),
       }),
     );
 

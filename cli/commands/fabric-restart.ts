@@ -102,18 +102,21 @@ async function restartChannels(
   for (const channel of channels) {
     const orderers = access.orderers.filter((_, index) => joined[index]!.includes(channel));
     if (orderers.length === 0) throw new Failure('failed', `No orderer has joined "${channel}".`);
-    const confirm = () => askOperator(channel, flags);
     try {
       const provided = (await access.provideCounters?.(channel)) ?? [];
       const counters = new Map([...provided, ...(flags.counter ?? [])]);
-      const onSigned = (config: Uint8Array) => begin().then(() => access.onSigned?.(config));
-      const own = { channel, orderers, blockFile: flags.block, counters, confirm, onSigned };
-      const consent = {
+      const result = await restartChannel({
+        ...access,
+        channel,
+        orderers,
+        counters,
+        blockFile: flags.block,
         isWithoutPeers: flags.withoutPeers === true || flags.acceptLoss === true,
         acceptedLosses: toAcceptedLosses(flags.acceptLoss),
         isDryRun: flags.dryRun === true,
-      };
-      const result = await restartChannel({ ...access, ...own, ...consent });
+        confirm: () => askOperator(channel, flags),
+        onSigned: (config) => begin().then(() => access.onSigned?.(config)),
+      });
       isNeeded ||= result !== undefined;
       console.log(result ?? `Channel "${channel}" is ordering, and needs no chain restart.`);
     } catch (error) {
@@ -133,7 +136,7 @@ function accessFromFlags(flags: Flags): Access {
 
 /** Starts the orderers that are on this machine. */
 async function accessToOwnNetwork(flags: Flags): Promise<Access> {
-  const network = openFabricNetwork(fabricHome());
+  const network = openFabricNetwork();
   const { without = [] } = flags;
   if (flags.caFile ?? flags.clientCert ?? flags.clientKey)
     throw new Failure('usage', '--ca-file, --client-cert and --client-key need --orderer.');

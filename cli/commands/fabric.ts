@@ -16,6 +16,7 @@ import {
 } from '../fabric/home.ts';
 import {
   firstPeerPortOf,
+  type NetworkOptions,
   parseOrganisations,
   peerPorts,
   requireSameNetwork,
@@ -49,8 +50,6 @@ import { accessCommands } from './access.ts';
 import { orderer } from './fabric-orderer.ts';
 import { restart } from './fabric-restart.ts';
 import { processCommands } from './processes.ts';
-
-type NetworkOptions = Partial<Omit<FabricNetwork, 'home'>> & { readonly peerPort?: number };
 
 /** Only the options that were given. */
 function networkOptions(
@@ -222,10 +221,8 @@ ${
 }${peer ?? ''}`;
 }
 
-const openNetwork = (): FabricNetwork => openFabricNetwork(fabricHome());
-
 function fetchRows() {
-  const network = openNetwork();
+  const network = openFabricNetwork();
   const fetchRow = async (id: number) => {
     const { state, height = '', why, providers = {} } = await superviseFabric(network).state(id);
     return { id, state, height, address: ordererAddress(network, id), providers, why };
@@ -235,9 +232,9 @@ function fetchRows() {
 
 const processes = processCommands({
   command: 'verbatim fabric network',
-  open: () => superviseFabric(openNetwork()),
+  open: () => superviseFabric(openFabricNetwork()),
   fetchRows,
-  fetchNotes: () => describeFabricStatus(openNetwork()),
+  fetchNotes: () => describeFabricStatus(openFabricNetwork()),
 });
 
 /** Only the orderers on this machine have a REST interface by default. */
@@ -246,8 +243,8 @@ const restUrlsOf = (network: FabricNetwork): string[] =>
 
 const access = accessCommands({
   command: 'verbatim fabric network',
-  open: openNetwork,
-  findUrls: () => restUrlsOf(openNetwork()),
+  open: openFabricNetwork,
+  findUrls: () => restUrlsOf(openFabricNetwork()),
   async setAccess(network, access) {
     if (access === 'clients') {
       const isKeyToken = (await findRefusalOfKeys(restUrlsOf(network))) === undefined;
@@ -273,7 +270,7 @@ const env = new Command('env')
   )
   .addHelpText('after', exampleHelp('eval "$(verbatim fabric network env Org1)"'))
   .action((name, { peer }) => {
-    const network = openNetwork();
+    const network = openFabricNetwork();
     const organisation = findOrganisation(network, name);
     printData(`${exportLines(peerEnvironment(network, organisation, peer ? 'peer' : 'admin'))}\n`);
   });

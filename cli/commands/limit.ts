@@ -2,12 +2,11 @@
 import { InvalidArgumentError } from 'commander';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import { toHex } from '../../base/text.ts';
-import { configsUpTo } from '../../client/light/configs.ts';
 import { changeNetwork, fetchConfig, type Survey } from '../channel/administration.ts';
 import { confirmFinalChanges, describeFinalChanges } from '../channel/consequences.ts';
 import { type ChannelFit, fitChannel, writeLimit } from '../channel/disk-limit.ts';
 import { fetchConfigs, prepareChange } from '../channel/network-channels.ts';
+import { genesisHashOf } from '../client/anchors.ts';
 import { findInstalledFolders, listOrdererFolders } from '../machine/orderer-folder.ts';
 import { findNetwork } from '../network/home.ts';
 import { ask, onEach } from '../ssh/connection.ts';
@@ -95,7 +94,7 @@ async function limitOrderers(
 }
 
 const isNetworkOf = async (home: string, urls: readonly string[]): Promise<boolean> =>
-  attempt(() => chainOf(home)) === toHex(configsUpTo(await fetchConfig(urls))[0]!.hash);
+  attempt(() => chainOf(home)) === genesisHashOf(await fetchConfig(urls));
 
 /** Each member has a limit of its own, and the members decide the channel settings together. */
 async function limitOwnOrderer({ home }: Survey, fits: readonly ChannelFit[], gigabytes: number) {

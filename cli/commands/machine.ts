@@ -69,7 +69,7 @@ const card = new Command('card')
         ...(member !== undefined && { memberKey: readPublicKeyFile(member), hasClient: true }),
       });
       console.error(`The orderer's key ${describeKey(ordererKey)} stays in ${home}.`);
-      const installed = listOrdererFolders(home).find((each) => holdsKeyOf(each, { ordererKey }));
+      const installed = listOrdererFolders(home).find((each) => holdsKeyOf(each, ordererKey));
       if (installed)
         console.error(
           `It is the key of ${installed}, so the card is only for that orderer. To join another network, or after a removal, add --new-orderer.`,

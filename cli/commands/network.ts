@@ -213,7 +213,7 @@ const start = creatingCommand('start')
     'run all orderers in the foreground until Ctrl-C; creates the network if there is none',
   )
   .addHelpText('after', exampleHelp('npm start', 'verbatim network start --provider tcp'))
-  .action((flags) => runNetwork(networkHome(), networkOptions(flags, findNetwork(networkHome()))));
+  .action((flags) => runNetwork(networkHome(), networkOptions(flags, findNetwork())));
 
 const up = creatingCommand('up')
   .description(
@@ -225,8 +225,8 @@ const up = creatingCommand('up')
     exampleHelp('verbatim network up', 'verbatim network up --orderers 3 --fault-model hybrid'),
   )
   .action(async ({ here, ...flags }) => {
-    const options = networkOptions(flags, findNetwork(networkHome()));
-    if (here) await assignToThisMachine(openNetwork(networkHome()));
+    const options = networkOptions(flags, findNetwork());
+    if (here) await assignToThisMachine(openNetwork());
     const network = await prepareNetwork(networkHome(), options);
     const { started, startedCounters, failures } = await supervise(network).start();
     if (startedCounters.length > 0) console.log(`Counters started: ${startedCounters.join(', ')}`);
@@ -242,7 +242,7 @@ const up = creatingCommand('up')
   });
 
 async function fetchRows() {
-  const network = openNetwork(networkHome());
+  const network = openNetwork();
   const fetchRow = async ({ id, url }: { readonly id: number; readonly url: string }) => {
     const { state, why } = await (network.hosts === undefined
       ? supervise(network).state(id)
@@ -259,7 +259,7 @@ async function fetchRows() {
 
 /** The fault model of the orderers' config, or else the one that was last recorded here. */
 async function fetchNotes(): Promise<string[]> {
-  const network = openNetwork(networkHome());
+  const network = openNetwork();
   const urls = new Map(network.orderers.map((id) => [id, apiUrl(network, id)]));
   const model = faultModelIn(network);
   const status = await fetchNetworkStatus([...urls.values()]).catch(() => undefined);
@@ -291,9 +291,9 @@ const adviseElsewhere: NonNullable<NetworkKind['adviseElsewhere']> = (name, id) 
 
 const access = accessCommands({
   command: 'verbatim network',
-  open: () => openNetwork(networkHome()),
+  open: openNetwork,
   findUrls() {
-    const network = findNetwork(networkHome());
+    const network = findNetwork();
     return network?.orderers.map((id) => apiUrl(network, id)) ?? [];
   },
   setAccess,
@@ -316,7 +316,7 @@ const network = new Command('network').description(
 );
 const processes = processCommands({
   command: 'verbatim network',
-  open: () => supervise(openNetwork(networkHome())),
+  open: () => supervise(openNetwork()),
   fetchRows,
   fetchNotes,
   adviseElsewhere,

@@ -104,7 +104,7 @@ const seed = new Command('seed')
       ...volume,
       key,
       addRecord: recordsAt(records),
-      onWarning: (message) => console.error(message),
+      onWarning: console.error,
     });
     console.log(`Orderer ${id} ${outcomes[kind]}`);
   });

@@ -35,7 +35,7 @@ import {
 } from '../client/saved-files.ts';
 import {
   exampleHelp,
-  integerParser,
+  parseWholeNumber,
   printData,
   printJson,
   printRestarts,
@@ -63,7 +63,7 @@ export const getCheckpoint = getCommand('checkpoint')
   .option(
     '--for-witness <size>',
     'print it as a request to an outside witness, whose last checkpoint has this size',
-    integerParser(0, Number.MAX_SAFE_INTEGER),
+    parseWholeNumber,
   )
   .addHelpText(
     'after',
@@ -86,7 +86,7 @@ export const getPolicy = getCommand('policy')
   .option(
     '--block <number>',
     'the policy after this block, for a proof from before a change of members',
-    integerParser(0, Number.MAX_SAFE_INTEGER),
+    parseWholeNumber,
   )
   .addOption(
     new Option(

@@ -49,6 +49,7 @@ type Flags = {
   readonly channel?: string;
   readonly only?: readonly string[];
 };
+
 type Configs = readonly VerifiedConfig[];
 
 /** Prints the file to standard output, and its meaning to standard error. */

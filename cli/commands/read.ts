@@ -6,7 +6,7 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
-import { readTrustedGenesis, withChannelOption } from '../client/connection.ts';
+import { genesisOption, readTrustedGenesis, withChannelOption } from '../client/connection.ts';
 import { withKeyLookUp } from '../client/key-look-up.ts';
 import { PositionFile } from '../client/position-file.ts';
 import { openClient, openEvidenceClient, openProvingClient } from '../client/readers.ts';
@@ -15,6 +15,7 @@ import {
   exampleHelp,
   formatJson,
   integerParser,
+  parseWholeNumber,
   printData,
   printJson,
 } from '../terminal/output.ts';
@@ -138,7 +139,7 @@ const getEvidence = new Command('evidence')
 
 const getGenesis = new Command('genesis')
   .description('print the hash of block 0 from its file, for the verification in the dashboard')
-  .option('--genesis <file>', 'file with block 0 or an anchor (default: that of the local network)')
+  .addOption(genesisOption())
   .addHelpText('after', exampleHelp('verbatim get genesis'))
   .action(({ genesis }) =>
     console.log(toHex(readAnchor(nodeCrypto, readTrustedGenesis(genesis)).genesis.hash)),
@@ -164,7 +165,7 @@ const get = new Command('get')
 const tail = new Command('tail')
   .description('list the newest blocks, one per line')
   .option('-n, --number <blocks>', 'number of blocks', integerParser(0, 1_000_000), 10)
-  .option('--from <block>', 'first block', integerParser(0, Number.MAX_SAFE_INTEGER))
+  .option('--from <block>', 'first block', parseWholeNumber)
   .option(
     '--position <file>',
     'keep the last block in this file; if it exists, continue after that block, and fail if the chain has lost it',

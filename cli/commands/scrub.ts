@@ -58,11 +58,10 @@ async function findTargets(folder: string | undefined): Promise<Target[]> {
   if (folder !== undefined) return targetsIn(resolve(folder));
   const urls = await findRemoteUrls();
   if (urls !== undefined) return remoteTargets(urls);
-  const home = networkHome();
-  const installed = findNetwork(home) ? [] : findInstalledFolders(home);
+  const installed = findNetwork() ? [] : findInstalledFolders(networkHome());
   if (installed.length > 0) return installed.map(folderTarget);
-  if (!findNetwork(home) && findFabricNetwork(fabricHome())) return targetsIn(fabricHome());
-  const network = openNetwork(home);
+  if (!findNetwork() && findFabricNetwork(fabricHome())) return targetsIn(fabricHome());
+  const network = openNetwork();
   await requireThisMachine(network);
   return network.orderers.map((id) => localTarget(network, id));
 }

@@ -241,16 +241,12 @@ async function requireSupport({ urls }: Administration, setting: LaterSetting): 
   if (problem !== undefined) throw new Failure('failed', problem);
 }
 
-const enumValues = {
+const enumValues: Readonly<Record<string, readonly string[]>> = {
   verify: ['weak-quorum', 'all'],
   writers: ['anyone', 'listed'],
   pruning: ['forbidden', 'allowed'],
-  fastPath: [true, false],
   faultModel: faultModelNames,
-  strictBlocks: [true, false],
-  hardened: [true, false],
-  proofs: [true, false],
-} as const;
+};
 
 /**
  * Parses assignments such as `window=512 verify=all`. Throws a Failure for an unknown setting or a
@@ -271,9 +267,8 @@ function parseSetting(assignment: string): [string, string | number | boolean] {
     const names = Object.keys(defaultSettings).join(', ');
     throw new Failure('usage', `Unknown setting "${name}". Settings: ${names}. ${manualHint}`);
   }
-  const choices = Object.hasOwn(enumValues, name)
-    ? enumValues[name as keyof typeof enumValues]
-    : undefined;
+  const isSwitch = typeof defaultSettings[name as keyof ChannelSettings] === 'boolean';
+  const choices = isSwitch ? [true, false] : enumValues[name];
   const choice = choices?.find((choice) => String(choice) === value);
   if (choice !== undefined) return [name, choice];
   const isNumber = /^\d{1,15}$/.test(value) && Number(value) > 0;

@@ -1,18 +1,17 @@
 /** Puts an approved proposal in force, with the updates that carry its approvals. */
 import { Failure } from '../../base/failure.ts';
-import type { VerifiedConfig } from '../../client/light/configs.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { foundedBlocks } from '../../ledger/consortium/history.ts';
 import { memberUpdate } from '../../ledger/consortium/member-update.ts';
 import { partFor } from '../../ledger/consortium/terms.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { encodeAnchor } from '../../ledger/verify/anchor.ts';
+import { encodeAnchor, type VerifiedConfig } from '../../ledger/verify/anchor.ts';
 import { type Change, checkUpdate, inEach, orderUpdate } from '../channel/config-change.ts';
 import { confirmChain } from '../client/chain-survey.ts';
 import { networkUrls } from '../client/connection.ts';
 import { findOwnCard } from '../network/card-file.ts';
-import { channelUrls, networkHome } from '../network/home.ts';
+import { channelUrls } from '../network/home.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { type Chain, followChains, listNames } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';
@@ -45,7 +44,7 @@ export async function checkProposal(
   const review = reviewOn(proposal, chains);
   requireApproved(review);
   const { terms, configs } = review;
-  const ownKey = findOwnCard(networkHome())?.ordererKey;
+  const ownKey = findOwnCard()?.ordererKey;
   // The first channel comes last, because a change there may end the access to the others.
   const changes = configs
     .filter(({ channel }) => partFor(terms, channel))

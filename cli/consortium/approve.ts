@@ -10,12 +10,12 @@ import { describeKey } from '../../ledger/consortium/describe-change.ts';
 import { foundingBlock } from '../../ledger/consortium/founding.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { findOwnAnchor, saveOwnAnchor, trustedBytes } from '../client/anchors.ts';
+import { findOwnAnchor, genesisOf, saveOwnAnchor, trustedBytes } from '../client/anchors.ts';
 import { surveyChain } from '../client/chain-survey.ts';
 import { findInstalledConfig, listOrdererFolders, ownApiUrl } from '../machine/orderer-folder.ts';
 import { findOwnCard, readCard } from '../network/card-file.ts';
 import { channelUrl, genesisFile, networkHome } from '../network/home.ts';
-import { type Chain, followChains, genesisOf, listNames, refusal } from './chains.ts';
+import { type Chain, followChains, listNames, refusal } from './chains.ts';
 import { holdsKeyOf, isInstalledAs, newCardAdvice } from './install.ts';
 import { type Proposal, writeProposal } from './proposal-file.ts';
 import {
@@ -108,7 +108,10 @@ function checkCards({ terms }: Review, key: string, cardFile: string | undefined
 /** Only this server knows that the key of its card belongs to an orderer of another network. */
 function requireInstallable({ effects, chains, terms }: Review, home = networkHome()): void {
   const card = findOwnCard(home);
-  if (card === undefined || !listOrdererFolders(home).some((folder) => holdsKeyOf(folder, card)))
+  if (
+    card === undefined ||
+    !listOrdererFolders(home).some((folder) => holdsKeyOf(folder, card.ordererKey))
+  )
     return;
   const listing = effects.find(({ part }) =>
     cardsOf(part).some(({ ordererKey }) => ordererKey === card.ordererKey),
@@ -131,7 +134,7 @@ function requireInstallable({ effects, chains, terms }: Review, home = networkHo
 export function checkOwnCards(cards: readonly Card[], memberKey: string, cardFile?: string) {
   const named = cards.filter((card) => card.memberKey === memberKey);
   if (named.length === 0) return [];
-  const own = cardFile === undefined ? findOwnCard(networkHome()) : readCard(cardFile);
+  const own = cardFile === undefined ? findOwnCard() : readCard(cardFile);
   if (own === undefined)
     return [
       'It has a card in your name, which anyone can make. Compare the key of your orderer, or name your card with --card.',

@@ -1,11 +1,11 @@
 /** Verifies the configs in a proposal from the anchors of this machine. */
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import { configsUpTo, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
+import { rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { empty, equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
 import { followConfigs } from '../../ledger/verify/anchor.ts';
-import { findOwnAnchor, readAnchorFile } from '../client/anchors.ts';
+import { findOwnAnchor, genesisOf, readAnchorFile } from '../client/anchors.ts';
 import type { Proposal } from './proposal-file.ts';
 
 export type Chain = {
@@ -16,8 +16,6 @@ export type Chain = {
   /** What this machine trusts. Undefined if it knows the chain only from the file, as a newcomer does. */
   readonly root: VerifiedConfig | undefined;
 };
-
-export const genesisOf = (config: VerifiedConfig): VerifiedConfig => configsUpTo(config)[0]!;
 
 /**
  * The nonce of terms that are proposed on these configs. Anyone can make up a chain with the revision of the true one.

@@ -18,9 +18,9 @@ import { type ChannelTerms, changeOf, foundingOf } from '../../ledger/consortium
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import { canonicalPem } from '../../ledger/public-key.ts';
 import type { ConfigChange } from '../../ledger/updates/update.ts';
+import { genesisOf } from '../client/anchors.ts';
 import { idsUpTo, requireRemovable } from '../machine/network-file.ts';
 import { isFastPathDefault } from '../network/fast-path.ts';
-import { genesisOf } from './chains.ts';
 
 type Configs = readonly VerifiedConfig[];
 

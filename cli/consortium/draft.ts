@@ -4,12 +4,13 @@ import { Failure } from '../../base/failure.ts';
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
 import { type ChannelTerms, encodeTerms } from '../../ledger/consortium/terms.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { openAdministration, surveyNetwork } from '../channel/administration.ts';
+import { surveyNetwork } from '../channel/administration.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
+import { genesisOf } from '../client/anchors.ts';
 import { confirmChain, warnUnconfirmed } from '../client/chain-survey.ts';
 import { networkUrls } from '../client/connection.ts';
 import { channelUrls } from '../network/home.ts';
-import { genesisOf, nonceFor } from './chains.ts';
+import { nonceFor } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';
 
 export const validDaysDefault = 7;
@@ -27,7 +28,7 @@ export async function fetchConfigs(
   const listed = first.consortium?.channels;
   const names =
     listed?.map(({ name }) => name) ??
-    (await fetchFurtherChannels(await surveyNetwork(await openAdministration(), surveyOptions)));
+    (await fetchFurtherChannels(await surveyNetwork(undefined, surveyOptions)));
   const unknown = wanted?.find((name) => name !== first.channel && !names.includes(name));
   if (unknown !== undefined) throw new Failure('failed', `There is no channel "${unknown}".`);
   const configs = [first];

@@ -91,7 +91,7 @@ export function listenAddress({ host, port }: Address): Address {
   return { host: hasIpv6 ? '::' : '0.0.0.0', port };
 }
 
-export type Installation = {
+type Installation = {
   readonly card: OwnPart;
   readonly settings: OrdererSettings;
   /** Block 0 or an anchor of each channel. That of the first channel comes first. */
@@ -109,7 +109,8 @@ export const isInstalledAs = (
   id: number,
   genesis: Uint8Array,
 ): boolean =>
-  holdsKeyOf(ordererHome(home, id), card) && equalBytes(readOwnChain(home).genesis.hash, genesis);
+  holdsKeyOf(ordererHome(home, id), card.ordererKey) &&
+  equalBytes(readOwnChain(home).genesis.hash, genesis);
 
 /**
  * Returns the folder, which is complete or does not exist. One that has the key of the card stays as it is. An
@@ -158,7 +159,7 @@ export async function installOrderer(home: string, installation: Installation): 
   return folder;
 }
 
-export const holdsKeyOf = (folder: string, { ordererKey }: Pick<Card, 'ordererKey'>): boolean =>
+export const holdsKeyOf = (folder: string, ordererKey: string): boolean =>
   keyFilesOf(ordererKeyFile(folder)).some((file) => hasKey(file, ordererKey));
 
 /** Has the key until the orderer's number is known. It is then renamed, so a key gets an empty journal only once. */

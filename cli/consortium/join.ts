@@ -195,7 +195,7 @@ function newestOf(home: string, config: VerifiedConfig): VerifiedConfig {
 }
 
 export const isListedIn = ({ consenters }: NextConfig, folder: string): boolean =>
-  consenters.some(({ identity }) => holdsKeyOf(folder, { ordererKey: identity }));
+  consenters.some(({ identity }) => holdsKeyOf(folder, identity));
 
 /** The consenter whose key this machine has, and the folder with that key. */
 function findSeat(home: string, target: NextConfig) {
@@ -207,7 +207,7 @@ function findSeat(home: string, target: NextConfig) {
     );
   for (const keyFolder of [newOrdererFolder(home), ...listOrdererFolders(home)]) {
     for (const { id, identity: ordererKey, addresses } of target.consenters) {
-      if (addresses === undefined || !holdsKeyOf(keyFolder, { ordererKey })) continue;
+      if (addresses === undefined || !holdsKeyOf(keyFolder, ordererKey)) continue;
       const part: OwnPart = { name: card.name, ordererKey, addresses };
       return { id, part, keyFolder };
     }

@@ -5,7 +5,6 @@
 
 import { existsSync } from 'node:fs';
 import { Failure } from '../../base/failure.ts';
-import type { VerifiedConfig } from '../../client/light/configs.ts';
 import { formatPass } from '../../client/pass.ts';
 import { type Addresses, hostAndPort, isSamePlace } from '../../ledger/config/addresses.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
@@ -14,7 +13,7 @@ import { type Card, signCard } from '../../ledger/consortium/card.ts';
 import { describeKey } from '../../ledger/consortium/describe-change.ts';
 import { ownChangeOf, passBase } from '../../ledger/consortium/terms.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
-import { encodeAnchor } from '../../ledger/verify/anchor.ts';
+import { encodeAnchor, type VerifiedConfig } from '../../ledger/verify/anchor.ts';
 import { packProposal } from '../../orderer/files/introduction.ts';
 import { findOwnAnchor, readAnchorFile } from '../client/anchors.ts';
 import { useOrdererKey } from '../client/credentials.ts';

@@ -24,7 +24,7 @@ import {
 } from './restart-terms.ts';
 import type { MemberSigner } from './signer.ts';
 
-export type Approver = {
+type Approver = {
   readonly signer: MemberSigner;
   /** The survivors without whose statements the member signs. */
   readonly without: readonly number[];

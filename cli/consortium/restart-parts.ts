@@ -6,7 +6,6 @@
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
-import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
 import { encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';
 import {
   certificateMetadata,
@@ -19,7 +18,7 @@ import type { Signer } from '../../ledger/crypto-interface.ts';
 import { epochNonce } from '../../ledger/epoch-nonce.ts';
 import { concat, empty, toUtf8 } from '../../ledger/protobuf.ts';
 import { encodeMessage, type Fields, readCanonical } from '../../ledger/protobuf-messages.ts';
-import { followConfigs } from '../../ledger/verify/anchor.ts';
+import { configsUpTo, followConfigs, type VerifiedConfig } from '../../ledger/verify/anchor.ts';
 import { auditHeader } from '../../ledger/verify/audit.ts';
 import type { ChainEnd } from '../../orderer/restart/operator/survey-types.ts';
 import { type Chain, listNames, refusal } from './chains.ts';

@@ -13,7 +13,8 @@ import { Surveyor } from '../../orderer/restart/operator/survey.ts';
 import type { ChannelSurvey, SignedRecord } from '../../orderer/restart/operator/survey-types.ts';
 import { textOf } from '../../orderer/restart/restart-plan.ts';
 import type { Step } from '../../orderer/restart/steps.ts';
-import { genesisOf, listNames } from './chains.ts';
+import { genesisHashOf } from '../client/anchors.ts';
+import { listNames } from './chains.ts';
 import { isMadeFor, lostIn, nameOrderers, type StoppedChain } from './restart-terms.ts';
 
 export type Survivor = Machine & {
@@ -56,7 +57,7 @@ export async function openChannel(
   const lost = [...lostIn(known, cards), ...survivor.without];
   if (lost.includes(own))
     throw new Failure('usage', `Orderer ${own} is on this machine, and is named as lost.`);
-  const [genesis, record] = [toHex(genesisOf(root).hash), survivor.recordOf(root)];
+  const [genesis, record] = [genesisHashOf(root), survivor.recordOf(root)];
   const options = { ...survivor, root, genesis, lost, record };
   const surveyor = new Surveyor(options, survivor.contactsIn(known, lost));
   const survey = await surveyor.survey();

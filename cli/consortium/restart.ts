@@ -5,17 +5,17 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
-import { descendsFrom, type VerifiedConfig } from '../../client/light/configs.ts';
+import { configsUpTo, descendsFrom, type VerifiedConfig } from '../../client/light/configs.ts';
 import { withOwnParts } from '../../ledger/consortium/agreed-part.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { configsUpTo } from '../../ledger/verify/anchor.ts';
 import { findSigner, loadOrdererKeys } from '../../orderer/files/identity.ts';
 import { Contact, thisMachine } from '../../orderer/restart/operator/contact.ts';
 import {
   findOwnAnchor,
+  genesisOf,
   readAnchorFile,
   rootFiles,
   saveOwnAnchor,
@@ -30,7 +30,7 @@ import { memberLine } from '../restart/rest-line.ts';
 import { toAcceptedLosses } from '../restart/risks.ts';
 import { restartRecordOf } from '../restart/signed-restart.ts';
 import { type ApproveFlags, checkOwnCards, confirmSigning } from './approve.ts';
-import { type Chain, followChains, genesisOf, listNames, refusal } from './chains.ts';
+import { type Chain, followChains, listNames, refusal } from './chains.ts';
 import { formatProposal, type Proposal, writeProposal } from './proposal-file.ts';
 import { signRestart } from './restart-member.ts';
 import { completeBlock } from './restart-parts.ts';
@@ -49,7 +49,7 @@ import { requireUsableCards } from './review.ts';
 import { openSigner } from './signer.ts';
 import { askConsent } from './wording.ts';
 
-export type RestartFlags = ApproveFlags & {
+type RestartFlags = ApproveFlags & {
   readonly without?: readonly number[] | undefined;
   readonly acceptLoss?: true | readonly number[] | undefined;
   readonly dryRun?: boolean | undefined;
@@ -235,7 +235,7 @@ export function restartedConfigs(
   anchorFiles?: readonly string[],
 ): VerifiedConfig[] {
   const terms = readRestart(nodeCrypto, proposal, followChains(proposal, anchorFiles));
-  const own = findOwnCard(networkHome());
+  const own = findOwnCard();
   if (!terms.cards.some(({ bytes }) => own && equalBytes(bytes, own.bytes)))
     throw refusal(
       `it lacks the card in ${networkHome()}. An orderer that is left needs \`verbatim consortium apply\``,

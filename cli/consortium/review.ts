@@ -30,7 +30,6 @@ import type { Proposal } from './proposal-file.ts';
 import { describeProposal, type Effect } from './wording.ts';
 
 export type Review = {
-  readonly id: string;
   readonly terms: Terms;
   readonly chains: readonly Chain[];
   /** The newest known config of each channel, beginning with the first one. */
@@ -83,7 +82,6 @@ export function reviewOn(proposal: Proposal, chains: readonly Chain[]): Review {
     if (hazard !== undefined && !isInForce) throw refusal(hazard);
   }
   return {
-    id: terms.id,
     terms,
     chains,
     configs: chains.map(({ config }) => config),

@@ -15,8 +15,9 @@ import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { anchorBytesMax, configsUpTo } from '../../ledger/verify/anchor.ts';
 import { describeNeeds } from '../channel/consequences.ts';
+import { genesisOf } from '../client/anchors.ts';
 import { askYesOrNo } from '../terminal/question.ts';
-import { type Chain, formatTime, genesisOf, listNames, refusal } from './chains.ts';
+import { type Chain, formatTime, listNames, refusal } from './chains.ts';
 
 /** What a proposal does to one channel. `chain` and `before` are undefined if it founds the channel. */
 export type Effect = {

@@ -12,7 +12,12 @@ import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { channelOption, networkUrls, readTrustedGenesis } from '../client/connection.ts';
+import {
+  channelOption,
+  genesisOption,
+  networkUrls,
+  readTrustedGenesis,
+} from '../client/connection.ts';
 import { credentialsAt } from '../client/credentials.ts';
 import { findGatewayOrderers } from '../client/readers.ts';
 import { defaultMsp } from '../network/card-file.ts';
@@ -24,8 +29,7 @@ import {
   localSnapshotFolder,
   networkHome,
 } from '../network/home.ts';
-import type { FlagsOf } from '../terminal/output.ts';
-import { printRestart } from '../terminal/output.ts';
+import { type FlagsOf, printRestart } from '../terminal/output.ts';
 
 export type ChainFlags = FlagsOf<typeof chainCommand>;
 
@@ -52,10 +56,7 @@ export const chainCommand = (name: string) => withVariables(new Command(name), c
 const chainFlags = () =>
   new Command()
     .addOption(channelOption())
-    .option(
-      '--genesis <file>',
-      'the trusted block 0 or anchor (default: that of the local network)',
-    )
+    .addOption(genesisOption())
     .option(
       '--key <file>',
       'the private key of a writer of the channel (default: the local client)',
@@ -71,7 +72,7 @@ const chainFlags = () =>
 
 /** A home folder without a network stays empty, because a network is created only in an empty one. */
 function defaultSnapshotFolder(genesis: string): string {
-  if (findNetwork(networkHome()) !== undefined) return localSnapshotFolder(networkHome(), genesis);
+  if (findNetwork() !== undefined) return localSnapshotFolder(networkHome(), genesis);
   const cache = process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache');
   return join(cache, 'verbatim-coordination', genesis.slice(0, 16));
 }
@@ -87,7 +88,7 @@ export async function followerOptions(flags: ChainFlags, log?: Log) {
       "The coordination service needs a channel under Verbatim's own rules, not Fabric's.",
     );
   const signer = loadIdentity(flags.key ?? keyFile(networkHome(), 'client'));
-  const msp = flags.msp ?? defaultMsp(networkHome(), flags.key);
+  const msp = flags.msp ?? defaultMsp(flags.key);
   const creator = serializedIdentity(msp, signer.publicKeyPem);
   if (isOrdererIdentity(config, creator))
     throw new Failure(

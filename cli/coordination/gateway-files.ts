@@ -11,7 +11,7 @@ import { readCertificates, readKeyPair } from '../../orderer/files/tls-files.ts'
 import type { StartFlags } from './gateway-flags.ts';
 import { type JaasUsers, parseJaasUsers } from './jaas.ts';
 
-export type LiveFile<T> = { readonly file: string; readonly live: LiveFiles<T> };
+type LiveFile<T> = { readonly file: string; readonly live: LiveFiles<T> };
 
 export type GatewayFiles = {
   readonly tls: LiveFile<GatewayTls> | undefined;

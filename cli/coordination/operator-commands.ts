@@ -17,6 +17,15 @@ import { formatId } from '../../coordination/wire/protocol.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 import { type ChainFlags, chainCommand, followerOptions } from './chain-options.ts';
 
+/** Returns a handler that turns an `OperatorError` into a Failure, whose message begins with `problem`. */
+const explainAs =
+  (kind: Failure['kind'], problem: string) =>
+  (error: unknown): never => {
+    throw error instanceof OperatorError
+      ? new Failure(kind, `${problem}: ${error.message}.`)
+      : error;
+  };
+
 /** Commander makes the name of each limit of its flag. */
 const options: Readonly<Record<keyof Limits, readonly [flag: string, description: string]>> = {
   requestBytes: ['--request-bytes', 'size of a request, as jute.maxbuffer'],
@@ -30,16 +39,14 @@ type LimitsFlags = ChainFlags & Partial<Limits> & { readonly json?: boolean };
 async function runLimits(flags: LimitsFlags): Promise<void> {
   const given = limitNames.filter((name) => flags[name] !== undefined);
   const changes = Object.fromEntries(given.map((name) => [name, flags[name]]));
-  const limits = await changeLimits(await followerOptions(flags), changes).catch((error) => {
-    if (!(error instanceof OperatorError)) throw error;
-    const action = given.length > 0 ? 'changed' : 'read';
-    throw new Failure('failed', `The limits cannot be ${action}: ${error.message}.`);
-  });
+  const limits = await changeLimits(await followerOptions(flags), changes).catch(
+    explainAs('failed', `The limits cannot be ${given.length > 0 ? 'changed' : 'read'}`),
+  );
   if (flags.json) printJson(limits);
   else printTable(limitNames.map((name) => ({ limit: options[name][0], value: limits[name] })));
 }
 
-export const limitsCommand = chainCommand('limits')
+const limitsCommand = chainCommand('limits')
   .description('show the limits of the service, or change them for all gateways at once')
   .option('--json', 'print JSON')
   .addHelpText('after', exampleHelp('verbatim coordination limits --request-bytes 8388608'))
@@ -59,7 +66,7 @@ function parseDigest(text: string): string {
   throw new InvalidArgumentError('It must have 64 hexadecimal digits.');
 }
 
-export const snapshotCommand = chainCommand('snapshot')
+const snapshotCommand = chainCommand('snapshot')
   .description("check a snapshot of another gateway, and put it into this gateway's folder")
   .argument('[file]', 'a copy of the newest file in the snapshot folder of a running gateway')
   .option(
@@ -87,26 +94,23 @@ export const snapshotCommand = chainCommand('snapshot')
     if ((source === undefined) !== (flags.empty === true))
       throw new Failure('usage', 'Name either the file of a snapshot, or --empty.');
     const options = await followerOptions(flags);
-    try {
-      const { file, appliedChain, digest, skippedFrom } = await (source === undefined
-        ? installEmptyTree(options)
-        : installSnapshot(source, options, flags));
-      const { state, head } = appliedChain;
+    const installing =
+      source === undefined ? installEmptyTree(options) : installSnapshot(source, options, flags);
+    const { file, appliedChain, digest, skippedFrom } = await installing
+      .catch(explainAs('unverified', 'The snapshot was not installed'))
+      .finally(() => {
+        for (const orderer of options.orderers) orderer.close();
+      });
+    const { state, head } = appliedChain;
+    console.log(
+      `Installed ${file}: ${state.tree.size} nodes, ${head.height} blocks, digest ${digest}.`,
+    );
+    if (skippedFrom !== undefined)
       console.log(
-        `Installed ${file}: ${state.tree.size} nodes, ${head.height} blocks, digest ${digest}.`,
+        `Blocks ${skippedFrom} to ${head.height - 1} were skipped. If they had writes, these are lost, and their zxids and fencing tokens are issued again.\n` +
+          'Do this for one gateway only: the others fetch the tree from the chain once that one runs.',
       );
-      if (skippedFrom !== undefined)
-        console.log(
-          `Blocks ${skippedFrom} to ${head.height - 1} were skipped. If they had writes, these are lost, and their zxids and fencing tokens are issued again.\n` +
-            'Do this for one gateway only: the others fetch the tree from the chain once that one runs.',
-        );
-      console.log('A gateway with this folder begins there at its next start.');
-    } catch (error) {
-      if (!(error instanceof OperatorError)) throw error;
-      throw new Failure('unverified', `The snapshot was not installed: ${error.message}.`);
-    } finally {
-      for (const orderer of options.orderers) orderer.close();
-    }
+    console.log('A gateway with this folder begins there at its next start.');
   });
 
 function describeSource({ file, transactionCount, zxid }: ZooKeeperState): string {
@@ -119,7 +123,7 @@ function showProgress(written: number, total: number): void {
     process.stderr.write(written < total ? `\r${written} of ${total} nodes` : '\r\x1b[K');
 }
 
-export const importCommand = chainCommand('import')
+const importCommand = chainCommand('import')
   .description('copy the nodes of a stopped ZooKeeper into a service that has none yet')
   .argument('<path>', 'the dataDir of a server, or one of its snapshots')
   .option('--logs <folder>', 'its dataLogDir, if that is another folder')
@@ -133,21 +137,19 @@ export const importCommand = chainCommand('import')
     ),
   )
   .action(async (path, flags) => {
-    try {
-      const source = await readZooKeeper(path, flags.logs);
-      const count = await importZooKeeper(source, await followerOptions(flags), {
-        isForced: flags.force,
-        isCheckOnly: flags.check,
-        onWarning: (text) => console.error(`Warning: ${text}.`),
-        onProgress: showProgress,
-      });
-      const verb = flags.check ? 'Can import' : 'Imported';
-      console.log(
-        `${verb} ${count} nodes from ${describeSource(source)}. Ephemeral nodes left out: ${source.ephemeralCount}.`,
-      );
-      if (source.isVerified) console.log('The tree has the digest that ZooKeeper recorded for it.');
-    } catch (error) {
-      if (!(error instanceof OperatorError)) throw error;
-      throw new Failure('failed', `The import has failed: ${error.message}.`);
-    }
+    const explain = explainAs('failed', 'The import has failed');
+    const source = await readZooKeeper(path, flags.logs).catch(explain);
+    const count = await importZooKeeper(source, await followerOptions(flags), {
+      isForced: flags.force,
+      isCheckOnly: flags.check,
+      onWarning: (text) => console.error(`Warning: ${text}.`),
+      onProgress: showProgress,
+    }).catch(explain);
+    const verb = flags.check ? 'Can import' : 'Imported';
+    console.log(
+      `${verb} ${count} nodes from ${describeSource(source)}. Ephemeral nodes left out: ${source.ephemeralCount}.`,
+    );
+    if (source.isVerified) console.log('The tree has the digest that ZooKeeper recorded for it.');
   });
+
+export const operatorCommands = [limitsCommand, snapshotCommand, importCommand];

@@ -6,13 +6,11 @@ import { type LocalIdentity, loadLocalMsp } from '../../fabric/settings/local-ms
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { emptyGroup } from '../../ledger/fabric/config-tree.ts';
-import type { StatedFaultModel } from '../../ledger/fabric/fault-model-policy.ts';
 import { proposeUpdate } from '../../ledger/fabric/update.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import { findConsenter } from '../channel/administration.ts';
 import { requireRemovable, requireRoom } from '../machine/network-file.ts';
-import { withImpliedSettings } from '../network/versions.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { type ConsenterChange, createConsenterUpdate, signConfigUpdate } from './config-update.ts';
 import {
@@ -121,7 +119,7 @@ export function addConsenter(
       `Orderer ${present.id} has the address ${formatAddress({ host, port })} already. Replace it instead.`,
     );
   }
-  if (present !== undefined) return noChange(config);
+  if (present !== undefined) return {};
   requireRoom(config.consenters.length, 'rejected');
   requireCounter(config, consenter);
   const id = consenter.id ?? Math.max(0, ...config.consenters.map((each) => each.id)) + 1;
@@ -134,7 +132,7 @@ export function addConsenter(
 /** Removes consenter `id`, unless it was removed before. */
 export function removeConsenter(config: FabricConfig, id: number): ConsenterChange {
   const removed = config.consenters.find((each) => each.id === id);
-  if (removed === undefined) return noChange(config);
+  if (removed === undefined) return {};
   requireRemovable(
     config.faultModel,
     `Add another one first, or replace orderer ${id}.`,
@@ -158,29 +156,12 @@ export function replaceConsenter(
     hasSameAddress(replaced, consenter) &&
     hasSameCertificates(replaced, consenter) &&
     equalBytes(replaced.counter?.key ?? empty, consenter.counter?.key ?? empty);
-  if (isListed) return noChange(config);
+  if (isListed) return {};
   return {
     consenters: config.consenters.map((each) => (each === replaced ? { ...consenter, id } : each)),
     endpoints: changeEndpoints(config, replaced, consenter),
   };
 }
-
-/** The channel settings that are on or off. */
-export type Switch = 'fastPath' | 'strictBlocks' | 'hardened';
-
-export const switchSetting = (
-  config: FabricConfig,
-  setting: Switch,
-  isOn: boolean,
-): ConsenterChange => ({
-  ...noChange(config),
-  ...withImpliedSettings({ [setting]: isOn }),
-});
-
-export const switchFaultModel = (
-  config: FabricConfig,
-  faultModel: StatedFaultModel,
-): ConsenterChange => ({ ...noChange(config), faultModel });
 
 function requireCounter(
   { faultModel: { name } }: FabricConfig,
@@ -192,11 +173,6 @@ function requireCounter(
     : 'Name the counter of the orderer with --counter.';
   throw new Failure('usage', `The channel has the fault model ${name}. ${advice}`);
 }
-
-const noChange = ({ consenters, ordererEndpoints }: FabricConfig): ConsenterChange => ({
-  consenters,
-  endpoints: ordererEndpoints,
-});
 
 const hasSameAddress = (a: Place, b: Place): boolean => a.host === b.host && a.port === b.port;
 

@@ -15,12 +15,7 @@ import {
 import { checkMembersInModel, type ModelOrderer, membersInModel } from '../channel/fault-model.ts';
 import { requireMember } from '../machine/network-file.ts';
 import { waitOut } from '../terminal/progress.ts';
-import {
-  type CreateChange,
-  changeConsenters,
-  checkChange,
-  switchFaultModel,
-} from './change-consenters.ts';
+import { type CreateChange, changeConsenters, checkChange } from './change-consenters.ts';
 import { openChannels } from './change-orderers.ts';
 import type { ConsenterChange } from './config-update.ts';
 import { counterAdvice, prepareCounter, provideLocalCounter, recordCounter } from './counters.ts';
@@ -106,7 +101,7 @@ function toChange(
         `A chain restart has replaced this counter of consenter ${id}. To use it again, first give it another instance with \`verbatim server counter renew --channel ${config.channel}\`.`,
       );
     });
-  return switchFaultModel(config, { name, counters });
+  return { faultModel: { name, counters } };
 }
 
 type ModelOptions = {

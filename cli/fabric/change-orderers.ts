@@ -28,7 +28,7 @@ import {
   type Tip,
 } from '../members/procedure.ts';
 import { fetchCluster } from '../network/health.ts';
-import { requireVersions, type VersionReport } from '../network/versions.ts';
+import { requireVersions, type VersionReport, withImpliedSettings } from '../network/versions.ts';
 import {
   addConsenter,
   changeConsenters,
@@ -36,8 +36,6 @@ import {
   loadAdministrator,
   removeConsenter,
   replaceConsenter,
-  type Switch,
-  switchSetting,
 } from './change-consenters.ts';
 import { counterAdvice, prepareCounter } from './counters.ts';
 import { createOrderer, readOrderer, writeFabricNetwork } from './create-network.ts';
@@ -66,6 +64,9 @@ import { witnessesOf } from './witnesses.ts';
 
 /** Orderers are numbered from 1. */
 const noOrderer = 0;
+
+/** The channel settings that are on or off. */
+export type Switch = 'fastPath' | 'strictBlocks' | 'hardened';
 
 type Channel = MemberChannel<FabricConsenter> & {
   readonly access: ChannelAccess;
@@ -192,7 +193,7 @@ export async function changeSwitch(
   const channels = await openChannels(network);
   for (const step of [checkChange, changeConsenters])
     await inEach(channels, ({ access }) =>
-      step(access, (config) => switchSetting(config, setting, isOn)),
+      step(access, () => withImpliedSettings({ [setting]: isOn })),
     );
 }
 

@@ -42,14 +42,13 @@ import { encodeMessage } from '../../ledger/protobuf-messages.ts';
 /** ConsensusType.State STATE_MAINTENANCE. */
 const maintenanceState = 1;
 
+/** Whatever it leaves out stays as it is in the config in force. */
 export type ConsenterChange = {
   /** An unchanged consenter must be the same object as in the config in force, so that its bytes are copied. */
-  readonly consenters: readonly FabricConsenter[];
+  readonly consenters?: readonly FabricConsenter[];
   /** The addresses for clients and peers, of each organisation with orderers. */
-  readonly endpoints: FabricConfig['ordererEndpoints'];
-  /** Default: as in the config in force. */
+  readonly endpoints?: FabricConfig['ordererEndpoints'];
   readonly fastPath?: boolean;
-  /** The same. */
   readonly strictBlocks?: boolean;
   readonly hardened?: boolean;
   /** Default: the model in force, with the counters of `consenters`. */
@@ -99,8 +98,11 @@ function changedPolicies(
   change: ConsenterChange,
 ): ReadonlyMap<string, ConfigPolicy> {
   if (!orderer.policies.has('BlockValidation')) throw missing('policy BlockValidation');
-  const { consenters } = change;
-  const model = change.faultModel ?? { name: config.faultModel.name, counters: countersOf(change) };
+  const { consenters = config.consenters } = change;
+  const model = change.faultModel ?? {
+    name: config.faultModel.name,
+    counters: countersOf({ consenters }),
+  };
   const policies = new Map<string, Policy>();
   // Other tools write Raft channels without the identities, and with another policy.
   if (consenters.every(({ mspId }) => mspId !== ''))
@@ -129,7 +131,7 @@ function consensusValues(
   change: ConsenterChange,
 ): Record<string, Uint8Array> {
   const { type, metadata } = config.consensus;
-  const { consenters, fastPath = hasFastPath(metadata) } = change;
+  const { consenters = config.consenters, fastPath = hasFastPath(metadata) } = change;
   const state = config.consensus.state === 'maintenance' ? maintenanceState : 0;
   const consensusType = (next: Uint8Array) => ({
     ConsensusType: encodeMessage('ConsensusType', {
@@ -157,7 +159,7 @@ function consensusValues(
 function changedOrganisations(
   config: FabricConfig,
   orderer: ConfigGroup,
-  endpoints: FabricConfig['ordererEndpoints'],
+  endpoints = config.ordererEndpoints,
 ): ReadonlyMap<string, ConfigGroup> {
   const changed = [...orderer.groups].flatMap(([name, group]) => {
     const organisation = config.values.orderer.organizations.get(name);

@@ -48,58 +48,57 @@ export async function createFabricNetwork(
   options: FabricNetworkOptions,
   fastPath = isFastPathDefault,
 ): Promise<FabricNetwork> {
-  await createHome(home, findFabricNetwork, (folder) => createFiles(folder, options, fastPath));
+  await createHome(home, findFabricNetwork, (folder) =>
+    createFiles({ ...options, home: folder }, fastPath),
+  );
   return openFabricNetwork(home);
 }
 
-async function createFiles(
-  home: string,
-  options: FabricNetworkOptions,
-  fastPath: boolean,
-): Promise<void> {
+async function createFiles(network: FabricNetwork, fastPath: boolean): Promise<void> {
+  const { home, channel, peers, faultModel } = network;
   const certificates = certificatesFolder(home);
   await createOrganisation(certificates, ordererOrganisation);
   await createIdentity(certificates, ordererOrganisation, 'admin', 'Admin');
   const consenters: FabricConsenter[] = [];
-  for (const id of options.orderers) {
-    const consenter = await createOrderer(home, options, id);
+  for (const id of network.orderers) {
+    const consenter = await createOrderer(home, network, id);
     const counter =
-      options.faultModel === 'hybrid'
-        ? await prepareCounter(counterFolder(home, id), options.channel, options)
+      faultModel === 'hybrid'
+        ? await prepareCounter(counterFolder(home, id), channel, network)
         : undefined;
     consenters.push({ ...consenter, counter });
   }
   const peerOrganisations: ChannelOptions['peerOrganisations'][number][] = [];
-  for (const organisation of options.organisations) {
+  for (const organisation of network.organisations) {
     const { mspId } = organisation;
     const isNew = 'domain' in organisation;
     const folder = isNew ? await createPeers(home, organisation) : organisation.mspFolder;
     // Peers of other organisations on this machine find each other there.
-    const hasPeerHere = isNew && options.hosts === undefined;
+    const hasPeerHere = isNew && network.hosts === undefined;
     const anchorPeers = hasPeerHere ? [{ host: '127.0.0.1', port: organisation.peerPort }] : [];
-    const msp = readOrganisation(folder, mspId, options);
+    const msp = readOrganisation(folder, mspId, network);
     peerOrganisations.push({ name: mspId, mspId, msp, anchorPeers });
   }
   const block = createConfigBlock({
-    channel: options.channel,
-    peers: options.peers,
+    channel,
+    peers,
     ordererOrganisation: {
       name: 'OrdererOrg',
       mspId: ordererMsp,
-      msp: readOrganisation(ordererMspFolder(home), ordererMsp, options),
+      msp: readOrganisation(ordererMspFolder(home), ordererMsp, network),
     },
     consenters,
     peerOrganisations,
     fastPath,
     strictBlocks: true,
     hardened: true,
-    faultModel: options.faultModel,
+    faultModel,
     timestampMs: Date.now(),
     nonce: randomBytes(24),
   });
   fabricConfigOfBlock(nodeCrypto, block); // throws if orderers would refuse it
-  await writeFile(blockFile({ home, channel: options.channel }), block);
-  await writeFabricNetwork({ ...options, home });
+  await writeFile(blockFile(network), block);
+  await writeFabricNetwork(network);
 }
 
 export const writeFabricNetwork = ({ home, ...options }: FabricNetwork): Promise<void> =>

@@ -120,7 +120,7 @@ export function findFabricNetwork(home: string): FabricNetwork | undefined {
   );
 }
 
-export function openFabricNetwork(home: string): FabricNetwork {
+export function openFabricNetwork(home = fabricHome()): FabricNetwork {
   const network = findFabricNetwork(home);
   if (network) return network;
   throw new Failure(

@@ -7,6 +7,8 @@ import type { FabricNetwork } from './home.ts';
 /** Fabric's samples use these ports for the peers of one machine. A peer needs the next two, too. */
 export const peerPorts = { first: 7051, step: 2000, max: 65_533 } as const;
 
+export type NetworkOptions = Partial<Omit<FabricNetwork, 'home'>> & { readonly peerPort?: number };
+
 /**
  * The organisations named by `--org`: `Org1` for a new one, or `Org1MSP=FOLDER` for one whose MSP
  * folder exists. `firstPeerPort`: that of the first organisation's peer.
@@ -67,10 +69,7 @@ export function parseMspFolder(
 const organisationsMax = 29;
 
 /** Throws a Failure if an option contradicts the network that exists already. */
-export function requireSameNetwork(
-  network: FabricNetwork,
-  options: Partial<Omit<FabricNetwork, 'home'>> & { readonly peerPort?: number },
-): void {
+export function requireSameNetwork(network: FabricNetwork, options: NetworkOptions): void {
   const { faultModel = 'byzantine' } = network;
   if (options.faultModel !== undefined && options.faultModel !== faultModel) {
     throw new Failure(

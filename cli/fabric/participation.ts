@@ -31,7 +31,7 @@ const uploadBytesPerMs = 100;
 const responseBytesMax = 100 << 20;
 
 /** The state of one channel, as an orderer reports it. */
-export type ChannelInfo = {
+type ChannelInfo = {
   readonly name: string;
   readonly consensusRelation: string;
   readonly status: string;

@@ -33,7 +33,18 @@ export async function connectToPeers(
   append: Append,
 ): Promise<PeerChains> {
   const { channel } = config;
-  const { peers, silent } = await openPeers(wanted, config, tls);
+  const [peers, silent]: [Peer[], string[]] = [[], []];
+  for (const access of wanted) {
+    const chain = connectToPeer(access, config, tls);
+    try {
+      peers.push({ chain, height: await chain.height(0) });
+    } catch (error) {
+      chain.close();
+      const why = `does not deliver "${channel}" (${(error as Error).message})`;
+      if (access.isNamed) throw new Failure('unreachable', `The peer at ${access.address} ${why}.`);
+      silent.push(access.address);
+    }
+  }
   return {
     height: Math.max(0, ...peers.map((peer) => peer.height)),
     notes: [
@@ -49,27 +60,6 @@ export async function connectToPeers(
       for (const { chain } of peers) chain.close();
     },
   };
-}
-
-/** The peers that deliver the channel, and the addresses of the others. */
-async function openPeers(
-  wanted: readonly PeerAccess[],
-  config: FabricConfig,
-  tls: AdminTls | undefined,
-) {
-  const [peers, silent]: [Peer[], string[]] = [[], []];
-  for (const access of wanted) {
-    const chain = connectToPeer(access, config, tls);
-    try {
-      peers.push({ chain, height: await chain.height(0) });
-    } catch (error) {
-      chain.close();
-      const why = `does not deliver "${config.channel}" (${(error as Error).message})`;
-      if (access.isNamed) throw new Failure('unreachable', `The peer at ${access.address} ${why}.`);
-      silent.push(access.address);
-    }
-  }
-  return { peers, silent };
 }
 
 /** Why later blocks at peers cannot be ruled out; undefined if there are peers, and all have answered. */
@@ -93,13 +83,13 @@ async function copyFromPeer(
   { chain, height: peerHeight }: Peer,
   height: number,
 ): Promise<void> {
-  const progress = new Progress(Number.POSITIVE_INFINITY);
+  const progress = new Progress();
   for (let next = Math.min(height, peerHeight) - 1; next < peerHeight;) {
     try {
-      const blocks = await readPeerBlocks(chain, next);
+      const blocks = await chain.blocks(next, blocksPerRequest, bytesPerRequest);
       // A peer that joined by a snapshot has no earlier blocks.
       if (blocks.length === 0 && next >= height) throw new Error(`it lacks block ${next}`);
-      await append(blocks);
+      await append(blocks.map(withoutPeerMetadata));
       next += Math.max(1, blocks.length);
     } catch (error) {
       const { message } = error as Error;
@@ -143,11 +133,6 @@ function connectToPeer(
   };
   const identity = loadAdministrator(reader.id, reader.folder);
   return new DeliverClient({ address, channel, identity, tls, isPeer: true });
-}
-
-/** Some blocks from this one on, as the orderers stored them. Empty if the peer has none. */
-async function readPeerBlocks(peer: DeliverClient, from: number): Promise<Uint8Array[]> {
-  return (await peer.blocks(from, blocksPerRequest, bytesPerRequest)).map(withoutPeerMetadata);
 }
 
 /** A peer writes its verdicts on the transactions, and a hash of its state, into the last three slots. */

@@ -8,7 +8,7 @@ import { Failure } from '../../base/failure.ts';
 import type { NicReport } from '../../rdma-binding/nic.ts';
 
 /** `other`: a device without reliable connections, such as usNIC. */
-export type NicKind = 'InfiniBand' | 'RoCE v2' | 'RoCE v1' | 'iWARP' | 'EFA' | 'other';
+type NicKind = 'InfiniBand' | 'RoCE v2' | 'RoCE v1' | 'iWARP' | 'EFA' | 'other';
 
 export type NicPort = {
   /** Name of the device, such as `mlx5_0`. */

@@ -23,7 +23,7 @@ import { folderAt, layoutOf, listSteps, placeOf, step } from './remote-steps.ts'
 /** Maximum time until an orderer votes with its new key. */
 const readyTimeoutMs = 60_000;
 
-export type RekeyOptions = {
+type RekeyOptions = {
   /** The file with the new key. Its private key is in `key.pem.next` in the orderer's folder. */
   readonly publicKey?: string;
   /** True if an orderer that does not respond gets the key, too. */

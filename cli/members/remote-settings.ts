@@ -29,7 +29,7 @@ export type RemoteOptions = Addresses & {
   readonly installations?: readonly InstallationJson[];
 };
 
-export type RunningOrderer = Pick<ClusterJson, 'provider' | 'durability'>;
+type RunningOrderer = Pick<ClusterJson, 'provider' | 'durability'>;
 
 /** The settings of an orderer that has these addresses, and is otherwise like another one. */
 export function createRemoteSettings(
@@ -38,7 +38,7 @@ export function createRemoteSettings(
   options: RemoteOptions,
 ): OrdererSettings {
   const { settings, isReplacement, running = [] } = options;
-  const template = settings ?? findSettingsFiles(home)[0];
+  const template = settings ?? listOrdererFolders(home).map(settingsFile)[0];
   const other = template === undefined ? hostSettings(home, running) : readSettingsFile(template);
   if (other.transport.provider === 'shm') {
     throw new Failure(
@@ -101,7 +101,7 @@ function findKnownAddresses(
       ? { ...own, ...live, ...(isSetHere && own[id] !== undefined && { [id]: own[id] }) }
       : { ...live, ...own };
   // Orderers of earlier versions report no addresses. The folder of each has its own.
-  const models = findSettingsFiles(home).map(readSettingsFile);
+  const models = listOrdererFolders(home).map(settingsFile).map(readSettingsFile);
   const transport = (name: 'addresses' | 'fallback'): PerConsenter => {
     const ofModels = models.flatMap(({ id, transport }) => {
       const address = transport[name]?.[id];
@@ -140,11 +140,6 @@ function operationsAddress(
   const { listen = '' } = operations ?? {};
   const isShared = listen === '' || /^(0\.0\.0\.0|\[::\]):/.test(listen);
   return isShared ? listen : metricsAddress(endpoints, id);
-}
-
-/** The settings files of the orderers with a folder on this machine. */
-function findSettingsFiles(home: string): string[] {
-  return listOrdererFolders(home).map(settingsFile);
 }
 
 /** The settings with which `network init --hosts` creates an orderer. */

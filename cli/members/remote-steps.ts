@@ -8,13 +8,7 @@ import { describeMissingKey, fetchReport, holdsKey } from '../client/installatio
 import { withoutBrackets } from '../machine/addresses.ts';
 import { unitFolder, unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
 import { fetchCluster, watchStarts } from '../network/health.ts';
-import {
-  findNetwork,
-  isOwnAddress,
-  networkHome,
-  ordererKeyFile,
-  sharedFiles,
-} from '../network/home.ts';
+import { findNetwork, isOwnAddress, ordererKeyFile, sharedFiles } from '../network/home.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { addressFlags, quoteForShell } from './addresses.ts';
 import { isListed } from './consenter-change.ts';
@@ -33,7 +27,7 @@ export function layoutOf(installations: readonly InstallationJson[], id?: number
   const installation = installations.find((found) => found.id === id) ?? installations[0];
   if (installation) return unitOrdererOf(installation.folder) === undefined ? 'other' : 'unit';
   // Orderers of earlier versions do not report their folders. The manual puts the certificate here.
-  const certificate = findNetwork(networkHome())?.tls?.settings.certificateFile;
+  const certificate = findNetwork()?.tls?.settings.certificateFile;
   return certificate?.startsWith('/etc/verbatim/') ? 'unit' : 'unknown';
 }
 

@@ -15,7 +15,7 @@ import { type Access, caFile, findOrdererFolders, type Network, readOwnChain } f
 import { prepareSettings, writeNetwork } from './orderer-settings.ts';
 import { supervise } from './orderers.ts';
 
-export type TlsFlags = {
+type TlsFlags = {
   readonly certificate: string;
   readonly key: string;
   readonly ca?: string | undefined;

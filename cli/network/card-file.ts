@@ -8,7 +8,7 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { canonicalPem } from '../../ledger/public-key.ts';
 import { readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
-import { clientMsp, ownCardFile } from './home.ts';
+import { clientMsp, networkHome, ownCardFile } from './home.ts';
 
 const label = 'CARD';
 /** The reply to a mail may quote the card again. */
@@ -33,12 +33,12 @@ export function parseCardText(text: string | Uint8Array): Card | string {
 }
 
 /** The newest card that was made in this home. */
-export const findOwnCard = (home: string): Card | undefined =>
+export const findOwnCard = (home = networkHome()): Card | undefined =>
   existsSync(ownCardFile(home)) ? readCard(ownCardFile(home)) : undefined;
 
 /** The organisation of a key for which none is named. The client's key on a member's server has that member's name. */
-export const defaultMsp = (home: string, keyFile: string | undefined): string =>
-  (keyFile === undefined ? findOwnCard(home)?.name : undefined) ?? clientMsp;
+export const defaultMsp = (keyFile: string | undefined): string =>
+  (keyFile === undefined ? findOwnCard()?.name : undefined) ?? clientMsp;
 
 /** The card of each of these orderers, in the order of `ids`. The files may be in any order. */
 export function readSeedCards(files: readonly string[], ids: readonly number[]): Card[] {

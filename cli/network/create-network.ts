@@ -8,9 +8,8 @@ import { diskFolder } from '../../base/io/disk.ts';
 import { version } from '../../base/version.ts';
 import { createCounter } from '../../counter/process/folder.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
-import { makeGenesis } from '../../ledger/config/genesis.ts';
+import { type GenesisOptions, makeGenesis } from '../../ledger/config/genesis.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { type Card, consenterOf } from '../../ledger/consortium/card.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
@@ -18,7 +17,6 @@ import { createStore } from '../../ledger/store/disk-store.ts';
 import { formatFileName } from '../../orderer/files/stored-format.ts';
 import { createJournal } from '../../orderer/journal/disk-journal.ts';
 import { createIncarnation } from '../../orderer/recovery/incarnation.ts';
-import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { createHome } from '../machine/create-home.ts';
 import { provideKey } from '../machine/durable-files.ts';
@@ -27,6 +25,7 @@ import { toCounterEntry } from '../supervisor/counters.ts';
 import { createOwnClients } from './clients.ts';
 import { isFastPathDefault } from './fast-path.ts';
 import {
+  type Access,
   apiHost,
   apiPort,
   clientMsp,
@@ -61,7 +60,7 @@ export type NetworkOptions = Pick<Network, 'channel' | 'basePort' | 'hosts' | 'f
   /** For `verbs` with `hosts`: the address of each machine for TCP. Default: `hosts`. */
   readonly fallback?: readonly string[];
   /** Default: `owner` on one machine, `clients` on several. */
-  readonly access?: OrdererConfig['api']['access'];
+  readonly access?: Access;
   /** Default: `isFastPathDefault`. */
   readonly fastPath?: boolean;
   /** Default: true. */
@@ -96,7 +95,13 @@ export async function initNetwork(
 }
 
 async function createFiles(folder: string, home: string, options: NetworkOptions): Promise<void> {
-  const { channel, basePort, writers, durability, cards, fastPath = isFastPathDefault } = options;
+  const { channel, basePort, writers, durability, cards } = options;
+  const {
+    fastPath = isFastPathDefault,
+    strictBlocks = true,
+    hardened = true,
+    proofs = true,
+  } = options;
   const apis = cards?.map(({ addresses }) => addresses.api.replace(/^https?:\/\//, ''));
   const hosts = apis?.map((address) => address.replace(/:\d+$/, '')) ?? options.hosts;
   const { provider = hosts === undefined ? 'shm' : 'tcp', faultModel = 'byzantine' } = options;
@@ -140,17 +145,13 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
     administrators,
     clientKey: client,
     writerKeys: options.writerKeys,
-    fastPath,
-    faultModel,
-    strictBlocks: options.strictBlocks ?? true,
-    hardened: options.hardened ?? true,
-    proofs: options.proofs ?? true,
+    settings: { fastPath, faultModel, strictBlocks, hardened, proofs },
   });
   await writeFile(genesisFile(folder), block);
   const { access = hosts === undefined ? 'owner' : 'clients' } = options;
   // Without `hardened`, the orderers may have version 0.4, which takes no key connections.
-  const isKeyToken = options.hardened ?? true;
-  if (access === 'clients') await createOwnClients(folder, { ownRoles: roles, isKeyToken });
+  if (access === 'clients')
+    await createOwnClients(folder, { ownRoles: roles, isKeyToken: hardened });
   // Otherwise the orderers would sign data for every host that reaches the API.
   const api = { access, signForClients: hosts === undefined || access === 'clients' };
   const settings = { api, transport: { provider }, durability };
@@ -166,37 +167,21 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
   await writeNetwork(folder, network);
 }
 
-type GenesisOptions = Pick<
-  ChannelSettings,
-  'writers' | 'fastPath' | 'faultModel' | 'strictBlocks' | 'hardened' | 'proofs'
-> &
-  Pick<
-    Parameters<typeof makeGenesis>[0],
-    'channel' | 'consenters' | 'administrators' | 'spares'
-  > & {
-    readonly clientKey: string | undefined;
-    readonly writerKeys?: readonly string[] | undefined;
-  };
+type NewChannel = Omit<GenesisOptions, 'writers' | 'timestampMs' | 'nonce'> & {
+  readonly writers: Writers;
+  readonly clientKey: string | undefined;
+  readonly writerKeys?: readonly string[] | undefined;
+};
 
-export function createGenesisBlock(options: GenesisOptions): Uint8Array {
-  const {
-    channel,
-    writers,
-    consenters,
-    administrators,
-    spares,
-    clientKey,
-    writerKeys = [],
-    ...settings
-  } = options;
+export function createGenesisBlock(options: NewChannel): Uint8Array {
+  const { writers, clientKey, writerKeys = [], settings, ...channel } = options;
   const further = writerKeys.map((key) => serializedIdentity(clientMsp, key));
   return makeGenesis({
-    channel,
-    consenters,
+    ...channel,
     writers:
-      writers === 'anyone' ? 'anyone' : [...listedWriters(clientKey, consenters), ...further],
-    administrators,
-    spares,
+      writers === 'anyone'
+        ? 'anyone'
+        : [...listedWriters(clientKey, channel.consenters), ...further],
     settings: { ...settings, ...(writers === 'anyone' && unverifiedSettings) },
     timestampMs: Date.now(),
     nonce: randomBytes(24),

@@ -233,7 +233,7 @@ const networkRemedy =
   'write it again with the values of this network, such as {"channel": "main", "basePort": 8001, "orderers": [1, 2, 3, 4]}';
 
 /** Undefined if there is no network in this folder. */
-export function findNetwork(home: string): Network | undefined {
+export function findNetwork(home = networkHome()): Network | undefined {
   return readNetworkFile(networkFile(home), networkRemedy, ({ addresses, ssh, version, tls }) => ({
     ...(ssh instanceof Object && { ssh }),
     ...(addresses instanceof Object && { addresses }),
@@ -245,7 +245,7 @@ export function findNetwork(home: string): Network | undefined {
 export const memberAdvice =
   "On a member's server, `verbatim consortium join` starts the orderer, `verbatim consortium stop` stops it, `verbatim status` shows all of them, and `verbatim consortium propose` changes the network.";
 
-export function openNetwork(home: string): Network {
+export function openNetwork(home = networkHome()): Network {
   const network = findNetwork(home);
   if (network) return network;
   if (isMemberHome(home))

@@ -5,12 +5,12 @@ import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { locateJsonFault } from '../../base/json-fault.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
-import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { settingsRemedy } from '../../orderer/settings/settings-reader.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { idsUpTo } from '../machine/network-file.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import {
+  type Access,
   apiHost,
   apiPort,
   apiUrl,
@@ -32,7 +32,7 @@ export type OrdererSettings = {
   readonly key?: string;
   readonly id: number;
   readonly api: {
-    readonly access?: OrdererConfig['api']['access'];
+    readonly access?: Access;
     readonly endpoints?: PerConsenter;
     readonly [name: string]: unknown;
   };

@@ -1,11 +1,9 @@
 /** The restart of one channel of a REST network, whose block the administrator signs. */
 
 import { Failure } from '../../base/failure.ts';
-import { toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { configsUpTo } from '../../ledger/verify/anchor.ts';
 import { ChannelRestart } from '../../orderer/restart/operator/channel-restart.ts';
 import type { CommonChain, WaitOptions } from '../../orderer/restart/operator/common-chain.ts';
 import { Contact, thisMachine } from '../../orderer/restart/operator/contact.ts';
@@ -22,6 +20,7 @@ import {
   requireRunningCounter,
   withPresentCounters,
 } from '../channel/counters.ts';
+import { genesisHashOf } from '../client/anchors.ts';
 import { findRoot } from '../client/chain-survey.ts';
 import { replaceMember } from '../members/consenter-change.ts';
 import { restLine } from './rest-line.ts';
@@ -41,7 +40,7 @@ export async function openChannelRestart(
 ): Promise<ChannelRestart> {
   const [root, signers] = [await findRoot(urls), loadAdministratorKeys(adminKey)];
   const contacts = urls.map((url) => new Contact(restLine(url, signers[0]!), thisMachine, signers));
-  const genesis = toHex(configsUpTo(root)[0]!.hash);
+  const genesis = genesisHashOf(root);
   const options = { ...thisMachine, root, genesis, lost, acceptedLosses };
   const record = new SignedRestart(home, name);
   const surveyor = new Surveyor({ ...options, record }, contacts);

@@ -25,6 +25,7 @@ import {
   accessTo,
   fetchConfig,
   type Survey,
+  surveyUnder,
 } from '../channel/administration.ts';
 import { inEach, requireOwner } from '../channel/config-change.ts';
 import {
@@ -34,8 +35,7 @@ import {
   withPresentCounters,
 } from '../channel/counters.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
-import { describeMissingKey, fetchInstallations, holdsKey } from '../client/installations.ts';
-import { findResponders } from '../client/responders.ts';
+import { describeMissingKey, holdsKey } from '../client/installations.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
@@ -211,12 +211,6 @@ async function finishInterrupted(
   );
   const result = 'Ordering continues with the restart block of an interrupted command';
   return startMembers({ survey, further, stopped: [] }, options, joining, result);
-}
-
-/** As `surveyNetwork`, but under a config that a single survivor may have. */
-async function surveyUnder(left: Administration, config: ChannelConfig): Promise<Survey> {
-  const responders = await findResponders(left.urls, config);
-  return { ...left, config, responders, installations: await fetchInstallations(responders) };
 }
 
 function findCopies(

@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
 import { withEnding } from '../../base/io/durable-write.ts';
 import { toHex } from '../../base/text.ts';
@@ -13,16 +13,15 @@ import { type Block, hashData, headerHash, parseBlock } from '../../ledger/block
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { SignedRecord } from '../../orderer/restart/operator/survey-types.ts';
+import { genesisHashOf } from '../client/anchors.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { networkHome } from '../network/home.ts';
 
 export class SignedRestart implements SignedRecord {
-  readonly #home: string;
   readonly file: string;
 
   /** `channel`: undefined for the first one. */
   constructor(home: string, channel: string | undefined) {
-    this.#home = home;
     const name = channel === undefined ? 'signed-restart' : `signed-restart.${channel}`;
     this.file = withEnding(join(home, name), '.block');
   }
@@ -45,7 +44,7 @@ export class SignedRestart implements SignedRecord {
   }
 
   async remember(block: Uint8Array): Promise<void> {
-    await mkdir(this.#home, { recursive: true, mode: 0o700 });
+    await mkdir(dirname(this.file), { recursive: true, mode: 0o700 });
     await writeDurably(this.file, block);
   }
 
@@ -64,7 +63,7 @@ export class SignedRestart implements SignedRecord {
 
 /** The record of a consortium's member, or of its orderer. A channel that was removed may have had the same name. */
 export const restartRecordOf = (signer: 'member' | 'orderer') => (config: VerifiedConfig) =>
-  new SignedRestart(networkHome(), `${signer}.${toHex(configsUpTo(config)[0]!.hash).slice(0, 16)}`);
+  new SignedRestart(networkHome(), `${signer}.${genesisHashOf(config).slice(0, 16)}`);
 
 /** The header has the hash of the envelope, and the envelope repeats the hash of the previous block. */
 function isIntact({ header, data }: Block): boolean {

@@ -50,7 +50,7 @@ import { fetchCard, installAt, waitAt } from './new-orderer.ts';
 import { publicKeyIn } from './requests.ts';
 
 /** A move is a replacement on another machine, because no key leaves its machine. */
-export type Joining =
+type Joining =
   | { readonly kind: 'add'; readonly id?: undefined }
   | { readonly kind: 'replace' | 'move'; readonly id: number };
 

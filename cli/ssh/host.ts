@@ -62,36 +62,23 @@ const nextTlsKeyFile = `${tls.keyFile}.next`;
 /** An orderer with wrong settings exits within this time. For a slow one, the administrator's command goes on waiting. */
 const startTimeoutMs = 30_000;
 
-export async function serve(message: Message): Promise<Answer> {
-  requireFittingMachine(message, listOrdererFolders(unitHome)[0]);
-  switch (message.kind) {
-    case 'card':
-      return createCard(message);
-    case 'identify': {
-      const { name, addresses } = message;
-      return answerWith(signCard({ name, addresses }, loadIdentity(ordererKeyFile(openFolder()))));
-    }
-    case 'create-next-key': {
-      const key = await asOwner(openFolder(), () => provideKey(nextKeyFile(openFolder())));
-      return { publicKey: key.publicKeyPem };
-    }
-    default:
-      await change(message);
-      return {};
-  }
-}
-
-function openFolder(): string {
+/** Resolves to the answer, if the request has one. */
+export async function serve(message: Message) {
   const [folder] = listOrdererFolders(unitHome);
-  if (folder !== undefined) return folder;
-  throw new Failure('failed', `It has no orderer in ${unitHome}.`);
-}
-
-async function change(message: Message): Promise<void> {
+  requireFittingMachine(message, folder);
+  if (message.kind === 'card') return createCard(message);
   if (message.kind === 'install') return install(message);
   if (message.kind === 'retire') return retire(message.id, message.keptKey);
-  const folder = openFolder();
+  if (folder === undefined) throw new Failure('failed', `It has no orderer in ${unitHome}.`);
   switch (message.kind) {
+    case 'identify': {
+      const { name, addresses } = message;
+      return answerWith(signCard({ name, addresses }, loadIdentity(ordererKeyFile(folder))));
+    }
+    case 'create-next-key': {
+      const key = await asOwner(folder, () => provideKey(nextKeyFile(folder)));
+      return { publicKey: key.publicKeyPem };
+    }
     case 'files':
       return asOwner(unitHome, () => writeFiles(message.files));
     case 'start':

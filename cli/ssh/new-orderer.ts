@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
+import { toBase64 } from '../../base/text.ts';
 import { addressesError, isSamePlace } from '../../ledger/config/addresses.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
@@ -70,8 +71,8 @@ export async function installAt(
   const url = card.addresses.api;
   await ask(destination, home, {
     kind: 'install',
-    card: Buffer.from(card.bytes).toString('base64'),
-    genesis: Buffer.from(readGenesisFile(home)).toString('base64'),
+    card: toBase64(card.bytes),
+    genesis: toBase64(readGenesisFile(home)),
     settings: {
       ...rest,
       api: { ...api, endpoints: select(api.endpoints) },

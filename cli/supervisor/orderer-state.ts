@@ -131,7 +131,7 @@ export class StartProgress {
   steps = 0;
   /** A channel that fails and is opened again repeats its tasks, and that is no progress. */
   readonly #furthest = new Map<string, number>();
-  readonly #reports = new Progress(Number.POSITIVE_INFINITY);
+  readonly #reports = new Progress();
 
   /** `name`: of the orderer, for the lines that are printed every few seconds. */
   observe(name: string, tasks: readonly StartTask[] = []): void {

@@ -68,7 +68,7 @@ export type LaunchOptions = Partial<
   readonly program?: string;
 };
 
-export type StartResult = {
+type StartResult = {
   /** Orderers that did not run before. */
   readonly started: readonly number[];
   /** The same for counters. */

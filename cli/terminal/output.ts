@@ -68,6 +68,8 @@ export function integerParser(min: number, max: number): (text: string) => numbe
   };
 }
 
+export const parseWholeNumber = integerParser(0, Number.MAX_SAFE_INTEGER);
+
 /** The number of an orderer. Whether it is a member is checked later. */
 export const parseOrdererId = integerParser(1, consenterIdMax);
 

@@ -21,7 +21,7 @@ export class Progress {
   #lastGrowth = performance.now();
   #lastReport = performance.now();
 
-  constructor(timeoutMs: number) {
+  constructor(timeoutMs = Number.POSITIVE_INFINITY) {
     this.#timeoutMs = timeoutMs;
   }
 
@@ -56,7 +56,7 @@ export class Progress {
   }
 }
 
-export type WaitOptions = {
+type WaitOptions = {
   /** True if each new problem is printed while the wait goes on. */
   readonly isShown?: boolean;
   /** Called after each problem. Whenever it resolves to true, the timeout starts again. */

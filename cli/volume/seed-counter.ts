@@ -22,7 +22,7 @@ import { writeDurably } from '../machine/durable-files.ts';
 import type { SeedOptions, SeedResult } from './seed.ts';
 import { addRecordFor, seedIdFile } from './seed-records.ts';
 
-export type CounterSeedOptions = Pick<SeedOptions, 'home' | 'addRecord' | 'onWarning'> & {
+type CounterSeedOptions = Pick<SeedOptions, 'home' | 'addRecord' | 'onWarning'> & {
   /** The files with its private key, and with the line that `verbatim server counter show` has printed. */
   readonly key: string;
   readonly entry: string;

@@ -35,14 +35,17 @@ import { createOrdererFolder } from '../network/create-network.ts';
 import { settingsFile } from '../network/orderer-settings.ts';
 import { type AddRecord, addRecordFor, seedIdFile } from './seed-records.ts';
 
-export type SeedOptions = {
+type Volume = {
   readonly home: string;
   /** `orderer.json` in the folder becomes a link to this file. */
   readonly settings: string;
+  readonly environment: NodeJS.ProcessEnv;
+};
+
+export type SeedOptions = Volume & {
   /** Copied to the file that the setting `key` names. */
   readonly key?: string | undefined;
   readonly addRecord: AddRecord;
-  readonly environment: NodeJS.ProcessEnv;
   readonly onWarning: (message: string) => void;
 };
 
@@ -57,11 +60,7 @@ function newKeyFile(home: string): string {
 
 const newKeyName = '.key.pem';
 
-const readSeedConfig = ({
-  home,
-  settings,
-  environment,
-}: Pick<SeedOptions, 'home' | 'settings' | 'environment'>): OrdererConfig =>
+const readSeedConfig = ({ home, settings, environment }: Volume): OrdererConfig =>
   readFolderConfig(home, readTextFile(settings), { environment, isEarlierFolder: false });
 
 export async function seedOrderer(options: SeedOptions): Promise<SeedResult> {
@@ -162,10 +161,7 @@ async function writeKeys(file: string, { current, next }: Keys): Promise<void> {
 }
 
 /** Makes the key in the volume unless it has one, and its card. `entryFile`: what `verbatim server counter seed` has written, if it exists. */
-export async function seedCard(
-  options: Pick<SeedOptions, 'home' | 'settings' | 'environment'>,
-  entryFile: string | undefined,
-): Promise<Card> {
+export async function seedCard(options: Volume, entryFile: string | undefined): Promise<Card> {
   const { id, home, key, api, transport } = readSeedConfig(options);
   const addresses = {
     api: api.endpoints[id] ?? '',

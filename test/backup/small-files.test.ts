@@ -23,7 +23,10 @@ for (const [kind, ordererOf, counterOf, settings] of [
       writeFileSync(file, '');
     }
     t.strictSame(
-      listSmallFiles(kind, basesOf({ kind, home: orderer }, { home })).map(({ path }) => path),
+      listSmallFiles(
+        kind,
+        basesOf({ kind, home: orderer, network: { kind, home, orderers: new Map() } }),
+      ).map(({ path }) => path),
       [settings, relative(home, join(orderer, settings))],
     );
   });

@@ -35,11 +35,13 @@ const genesisFor = (card: Card) =>
     consenters: [consenterOf(card, 1, 'OrdererMSP')],
     administrators: [serializedIdentity('ClientMSP', card.clientKey!)],
     clientKey: undefined,
-    faultModel: 'byzantine',
-    fastPath: true,
-    strictBlocks: true,
-    hardened: true,
-    proofs: true,
+    settings: {
+      faultModel: 'byzantine',
+      fastPath: true,
+      strictBlocks: true,
+      hardened: true,
+      proofs: true,
+    },
   });
 
 t.test('card: bad input creates nothing, and a repeat prints the same card', async (t) => {

@@ -1,6 +1,6 @@
 /** A gateway on orderers in memory that keep few blocks, and what others get from those blocks. */
 import type { Test } from 'tap';
-import { TreeCheck } from '../../cli/backup/tree-check.ts';
+import { checkTree } from '../../cli/backup/tree-check.ts';
 import { ChainReader } from '../../coordination/chain/current-chain.ts';
 import { fetchSnapshot } from '../../coordination/chain/fetch-snapshot.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
@@ -49,7 +49,7 @@ export function checkBackup(
   { blocks, oldest, credentials: { crypto, genesis } }: MemoryChain,
   gatewayFolder?: string,
 ) {
-  const tree = new TreeCheck({ name: 'main', genesis: '', oldest, height: blocks.length });
+  const tree = checkTree({ name: 'main', genesis: '', oldest, height: blocks.length });
   let { head } = readGenesis(crypto, genesis);
   for (const block of blocks.slice(1)) {
     const audited = auditNextBlock(crypto, head, block);
@@ -57,7 +57,7 @@ export function checkBackup(
     if (head.height >= oldest) tree.add(audited);
     head = audited.head;
   }
-  return tree.findGap(gatewayFolder);
+  return tree.findGaps(gatewayFolder)[0];
 }
 
 /** The state with which a new gateway would begin. */

@@ -7,8 +7,6 @@ import {
   addConsenter,
   removeConsenter,
   replaceConsenter,
-  switchFaultModel,
-  switchSetting,
 } from '../../../cli/fabric/change-consenters.ts';
 import {
   createModelChange,
@@ -26,6 +24,7 @@ import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import type { ChannelState, ParticipationClient } from '../../../cli/fabric/participation.ts';
 import { idsUpTo } from '../../../cli/machine/network-file.ts';
 import { joinOrderer } from '../../../cli/members/members.ts';
+import { withImpliedSettings } from '../../../cli/network/versions.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import type { CounterEntry } from '../../../ledger/counters.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
@@ -123,11 +122,11 @@ for (const peers of ['3', '2.5'] as const) {
   t.test(`fast path: is switched, and outlasts other changes, for peers ${peers}`, async (t) => {
     const { config, apply, createOrderer } = await createChannel(t, peers);
     t.notOk(hasFastPath(config.consensus.metadata));
-    const on = apply(config, switchSetting(config, 'fastPath', true));
-    t.equal(createConsenterUpdate(on, switchSetting(on, 'fastPath', true)), undefined);
+    const on = apply(config, withImpliedSettings({ fastPath: true }));
+    t.equal(createConsenterUpdate(on, withImpliedSettings({ fastPath: true })), undefined);
     const added = apply(on, addConsenter(on, await createOrderer(5)));
     t.ok(hasFastPath(added.consensus.metadata));
-    t.same(apply(on, switchSetting(on, 'fastPath', false)).consensus, config.consensus);
+    t.same(apply(on, withImpliedSettings({ fastPath: false })).consensus, config.consensus);
   });
 
   t.test(
@@ -135,14 +134,14 @@ for (const peers of ['3', '2.5'] as const) {
     async (t) => {
       const { config, apply, createOrderer } = await createChannel(t, peers);
       t.equal(
-        createConsenterUpdate(config, switchSetting(config, 'strictBlocks', true)),
+        createConsenterUpdate(config, withImpliedSettings({ strictBlocks: true })),
         undefined,
       );
       const added = apply(config, addConsenter(config, await createOrderer(5)));
       t.equal(statedSwitch(added.channelGroup, 'strictBlocks'), true);
-      const off = apply(added, switchSetting(added, 'strictBlocks', false));
+      const off = apply(added, withImpliedSettings({ strictBlocks: false }));
       t.equal(statedSwitch(off.channelGroup, 'strictBlocks'), false);
-      const on = apply(off, switchSetting(off, 'strictBlocks', true));
+      const on = apply(off, withImpliedSettings({ strictBlocks: true }));
       t.equal(statedSwitch(on.channelGroup, 'strictBlocks'), true);
     },
   );
@@ -190,7 +189,7 @@ t.test('consenters: a Raft channel of other tools keeps its policy for blocks', 
   t.strictSame([...(orderer?.values.keys() ?? [])], ['ConsensusType']);
   t.equal(orderer?.policies.size, 0);
 
-  const { endpoints } = replaceConsenter(config, first!.id, { ...first!, mspId, port: 1 });
+  const { endpoints = [] } = replaceConsenter(config, first!.id, { ...first!, mspId, port: 1 });
   const address = `${first!.host}:${first!.port}`;
   t.notOk(endpoints[0]?.endpoints.includes(address), 'the old address is removed');
   t.equal(endpoints[0]?.endpoints.length, before.length);
@@ -202,12 +201,12 @@ t.test('fault model: changes with BlockValidation, and outlasts other changes', 
     name,
     counters: [],
   }));
-  t.equal(createConsenterUpdate(config, switchFaultModel(config, byzantine!)), undefined);
-  const four = apply(config, switchFaultModel(config, crash!));
+  t.equal(createConsenterUpdate(config, { faultModel: byzantine! }), undefined);
+  const four = apply(config, { faultModel: crash! });
   const five = apply(four, addConsenter(four, await createOrderer(5)));
   t.match(five.faultModel, { name: 'crash', f: 2, quorum: 3 });
   checkBlockValidation(t, five);
-  const back = apply(five, switchFaultModel(five, byzantine!));
+  const back = apply(five, { faultModel: byzantine! });
   t.match(back.faultModel, { name: 'byzantine', quorum: 4 });
   checkBlockValidation(t, back);
   const three = apply(four, removeConsenter(four, 4));

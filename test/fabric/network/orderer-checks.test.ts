@@ -2,12 +2,13 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { checkChange, switchSetting } from '../../../cli/fabric/change-consenters.ts';
+import { checkChange } from '../../../cli/fabric/change-consenters.ts';
 import { requireSameCounters } from '../../../cli/fabric/change-fault-model.ts';
 import { openChannels, replaceOrderer } from '../../../cli/fabric/change-orderers.ts';
 import { prepareCounter, provideRestartCounters } from '../../../cli/fabric/counters.ts';
 import { counterFolder } from '../../../cli/fabric/home.ts';
 import { requireFabricQuorum } from '../../../cli/fabric/orderers.ts';
+import { withImpliedSettings } from '../../../cli/network/versions.ts';
 import { stopCounter } from '../../../cli/supervisor/counters.ts';
 import { systemRuntime } from '../../../client/system-runtime.ts';
 import { createScriptedNetwork } from '../support/scripted-network.ts';
@@ -36,7 +37,7 @@ t.test('quorum check: precedes each config update of the network', async (t) => 
   const { access } = (await openChannels(network))[0]!;
   skipWaits(t);
   await t.rejects(
-    checkChange(access, (each) => switchSetting(each, 'strictBlocks', false)),
+    checkChange(access, () => withImpliedSettings({ strictBlocks: false })),
     {
       message: /1 of 3 orderers can vote.*Orderer 3 is recovering/,
     },

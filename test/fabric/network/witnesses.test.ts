@@ -6,22 +6,16 @@ import {
   changeConsenters,
   checkChange,
   signChange,
-  switchFaultModel,
-  switchSetting,
 } from '../../../cli/fabric/change-consenters.ts';
 import { changeSwitch, openChannels } from '../../../cli/fabric/change-orderers.ts';
 import { prepareCounter } from '../../../cli/fabric/counters.ts';
-import {
-  broadcast,
-  type ConfigInForce,
-  fetchConfig,
-  fetchConfigBlock,
-} from '../../../cli/fabric/orderer-client.ts';
+import { broadcast, fetchConfig, fetchConfigBlock } from '../../../cli/fabric/orderer-client.ts';
 import { participationClient } from '../../../cli/fabric/orderers.ts';
 import { ParticipationClient } from '../../../cli/fabric/participation.ts';
 import { restartChannel } from '../../../cli/fabric/restart.ts';
 import { fetchConfirmedBlock, witnessesOf } from '../../../cli/fabric/witnesses.ts';
 import { idsUpTo, orderersMax } from '../../../cli/machine/network-file.ts';
+import { withImpliedSettings } from '../../../cli/network/versions.ts';
 import { systemRuntime } from '../../../client/system-runtime.ts';
 import { orderResult, toSubmissionResult } from '../../../fabric/channels/order-result.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
@@ -46,7 +40,7 @@ const channel = (await openChannels(network, 3))[0]!;
 const { access } = channel;
 const lastUpdate = signChange(
   config,
-  switchSetting(config, 'hardened', false),
+  withImpliedSettings({ hardened: false }),
   access.administrators,
 )!;
 const nowMs = Date.now();
@@ -142,8 +136,7 @@ t.test('witnesses: a new orderer joins with a confirmed block', async (t) => {
 });
 
 t.test('config update: a later config without the change does not end the wait', async (t) => {
-  const change = (present: ConfigInForce) =>
-    switchFaultModel(present, { name: 'crash', counters: [] });
+  const change = () => ({ faultModel: { name: 'crash', counters: [] } }) as const;
   let blocks: Uint8Array[] = [];
   play({
     block: () => blocks.shift() ?? genuine,
