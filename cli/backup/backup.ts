@@ -36,15 +36,16 @@ import {
   type OrdererLocation,
   readLedgerFolder,
 } from './location.ts';
-import { checkLog, readLogStart } from './log-start.ts';
-import { chooseFiles, readMemberKeys } from './small-files.ts';
 import {
+  checkLog,
   checkSummary,
+  checkTree,
   openSummarizedLedger,
+  readLogStart,
   type SummarizedLedger,
   writeSummary,
-} from './summary.ts';
-import { checkTree } from './tree-check.ts';
+} from './pruned-channel.ts';
+import { chooseFiles, readMemberKeys } from './small-files.ts';
 
 /** Blocks reach the ledger about 100 ms after their certificate. */
 const settleMs = 500;

@@ -28,11 +28,15 @@ import { channelFile } from '../network/home.ts';
 import { Progress } from '../terminal/progress.ts';
 import type { ArchiveReader, ChannelEntry, Contents, Gap, SavedFile } from './archive.ts';
 import { checkChain } from './chain-check.ts';
-import { restoreKeptKeys } from './kept-keys.ts';
-import { checkLog, restoreLogStart } from './log-start.ts';
+import {
+  checkLog,
+  checkSummary,
+  checkTree,
+  readSummary,
+  restoreLogStart,
+} from './pruned-channel.ts';
 import { planReplacement, type Replacement, replaceLedger } from './replace-ledger.ts';
-import { findWritingStage, writeMissingFiles } from './small-files.ts';
-import { checkSummary, readSummary } from './summary.ts';
+import { findWritingStage, restoreKeptKeys, writeMissingFiles } from './small-files.ts';
 import {
   type ChannelSelection,
   channelFolderOf,
@@ -41,7 +45,6 @@ import {
   restoreRecordIn,
   selectChannels,
 } from './targets.ts';
-import { checkTree } from './tree-check.ts';
 
 export type RestoreResult = ChannelSelection & {
   readonly gaps: readonly Gap[];

@@ -5,9 +5,10 @@
 import { createPublicKey } from 'node:crypto';
 import { existsSync, lstatSync, readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, isAbsolute, join, relative } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { makeDurable } from '../../base/io/durable-folder.ts';
+import { keptKeysFile } from '../../fabric/channels/kept-keys.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
@@ -20,8 +21,8 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { ownCardFile } from '../network/home.ts';
 import { type Contents, type FileEntry, type SavedFile, serverFolders } from './archive.ts';
-import { listKeptKeys } from './kept-keys.ts';
 import { type BackupSource, listNames, readLedgerFolder, settingsNames } from './location.ts';
+import type { RestorePlan, RestoreTarget } from './targets.ts';
 
 /** The folder of each base; undefined if the files of that base are not wanted. */
 export type Bases = Readonly<Partial<Record<FileEntry['base'], string | undefined>>> & {
@@ -164,4 +165,55 @@ export async function readMemberKeys({ block, height }: LedgerReader): Promise<s
   const { metadata = [] } = parseBlock(await block(height - 1)) ?? {};
   const configBlock = await block(parseCertificate(metadata)?.lastConfig ?? 0);
   return channelConfig(nodeCrypto, configBlock).consortium?.members.map(({ key }) => key) ?? [];
+}
+
+/** Each entry is a certificate, followed by its key. */
+const splitKeptKeys = (text: string): string[] => text.split(/(?=-----BEGIN CERTIFICATE-----)/);
+
+/**
+ * The files with earlier TLS keys (`fabric/channels/kept-keys.ts`) of this Fabric orderer, and of all orderers of its local
+ * network. A restored config may list a key that exists nowhere else, and a chain restart needs a quorum of the listed keys.
+ */
+export function listKeptKeys({ kind, home, network }: BackupSource): FileEntry[] {
+  if (kind !== 'fabric') return [];
+  const filesOf = (orderer: string): string[] => {
+    const folder = readLedgerFolder(orderer);
+    return folder === undefined ? [] : [join(folder, keptKeysFile)].filter(existsSync);
+  };
+  const ofNetwork = [...(network?.orderers.values() ?? [])]
+    .flatMap(filesOf)
+    .map((file) => relative(network!.home, file))
+    .filter((path) => !path.startsWith('..') && !isAbsolute(path));
+  return [
+    ...filesOf(home).map(() => ({ base: 'parent', path: keptKeysFile }) as const),
+    ...ofNetwork.map((path) => ({ base: 'network', path }) as const),
+  ];
+}
+
+/**
+ * Adds the keys of the backup to the target's file, and returns its path if it has changed. Unlike other
+ * files, an existing one does not suffice: the orderer drops a key once the newest config no longer lists it.
+ */
+export async function restoreKeptKeys(
+  files: readonly SavedFile[],
+  { networkHome, bases }: RestorePlan,
+  { home, dataFolder }: RestoreTarget,
+): Promise<string[]> {
+  const file = join(dataFolder, keptKeysFile);
+  // The plan gives the files of the backed-up orderer only to that orderer.
+  const takesOwnFiles = bases.some(({ orderer }) => orderer === home);
+  const saved = files.find(({ base, path }) =>
+    base === 'network'
+      ? networkHome !== undefined && join(networkHome, path) === file
+      : base === 'parent' && path === keptKeysFile && takesOwnFiles,
+  );
+  if (saved === undefined) return [];
+  const present = existsSync(file) ? splitKeptKeys(readFileSync(file, 'utf8')) : [];
+  const certificateOf = (entry: string) => entry.split('-----END CERTIFICATE-----')[0];
+  const missing = splitKeptKeys(Buffer.from(saved.bytes).toString()).filter(
+    (entry) => !present.some((each) => certificateOf(each) === certificateOf(entry)),
+  );
+  if (missing.length === 0) return [];
+  await writeDurably(file, [...missing, ...present].join(''), { mode: 0o600 });
+  return [file];
 }

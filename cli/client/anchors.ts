@@ -1,5 +1,4 @@
 /** The roots of trust that this machine keeps for its commands. */
-
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

@@ -1,5 +1,4 @@
 /** Creates signed envelopes from files or standard input, with the identity that the options of a command select. */
-
 import { accessSync, constants, createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';

@@ -2,7 +2,6 @@
  * Signs and submits the inputs of `verbatim submit`. One request is under way at a time, so the chain
  * has them in their order. The next inputs are read and signed meanwhile.
  */
-
 import { setTimeout as sleep } from 'node:timers/promises';
 import { writerNonceOf } from '../../api/formats/idempotency-keys.ts';
 import type { ItemJson, TransactionStage } from '../../api/formats/json-types.ts';

@@ -1,5 +1,4 @@
 /** `verbatim server start | seed | probe`: run one orderer, and prepare and check that of a container. */
-
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Command, Option } from 'commander';

@@ -2,7 +2,6 @@
  * What a member approves alone: a change of the key, the addresses or the machine of its orderer, and a pass that lets
  * a new machine or an application read.
  */
-
 import { existsSync } from 'node:fs';
 import { Failure } from '../../base/failure.ts';
 import { formatPass } from '../../client/pass.ts';

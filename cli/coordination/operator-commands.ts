@@ -1,5 +1,4 @@
 /** `verbatim coordination limits | snapshot | import`: the commands of an operator, which work on the chain without a gateway. */
-
 import { InvalidArgumentError, Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { changeLimits } from '../../coordination/chain/change-limits.ts';

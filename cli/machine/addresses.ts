@@ -1,5 +1,4 @@
 /** The addresses and ports of machines: how they are written, and whether an orderer can run at them on this machine. */
-
 import { createServer, isIP } from 'node:net';
 import { Failure } from '../../base/failure.ts';
 import { formatAddress } from '../../base/text.ts';

@@ -2,7 +2,6 @@
  * The handlers that read one transaction, block or proof, and those that list blocks and transactions in pages. The
  * lists are filtered from verified blocks, so no orderer can omit an item.
  */
-
 import { normalisePem } from '../../api/formats/idempotency-keys.ts';
 import { schemaProblem } from '../../api/http/errors.ts';
 import { jsonType, octetStreamType, textType } from '../../api/http/media-types.ts';

@@ -45,8 +45,14 @@ import type { Survivor } from '../restart/rest-block.ts';
 import { type RestartOptions, restartNetwork, withCounters } from '../restart/rest-network.ts';
 import { findSurvivors, waitForChannels } from '../restart/survivors.ts';
 import { ask, findHost, onEach } from './connection.ts';
-import { copySharedFiles, requireMachines, requireOwnMachines } from './machines.ts';
-import { fetchCard, installAt, waitAt } from './new-orderer.ts';
+import {
+  copySharedFiles,
+  fetchCard,
+  installAt,
+  requireMachines,
+  requireOwnMachines,
+  waitAt,
+} from './machines.ts';
 import { publicKeyIn } from './requests.ts';
 
 /** A move is a replacement on another machine, because no key leaves its machine. */

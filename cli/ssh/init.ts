@@ -25,15 +25,15 @@ import {
   writeNetwork,
 } from '../network/orderer-settings.ts';
 import { onEach } from './connection.ts';
-import { requireOwnMachines } from './machines.ts';
 import {
   createNetworkAuthority,
   fetchCard,
   installAt,
   type NewOrderer,
+  requireOwnMachines,
   tlsSettings,
   waitAt,
-} from './new-orderer.ts';
+} from './machines.ts';
 
 type Options = NetworkOptions & { readonly hosts: readonly string[] };
 

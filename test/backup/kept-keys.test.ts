@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { listKeptKeys, restoreKeptKeys } from '../../cli/backup/kept-keys.ts';
+import { listKeptKeys, restoreKeptKeys } from '../../cli/backup/small-files.ts';
 import { keptKeysFile } from '../../fabric/channels/kept-keys.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

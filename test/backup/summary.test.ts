@@ -2,8 +2,8 @@ import { Readable } from 'node:stream';
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
 import { ArchiveReader, ArchiveWriter } from '../../cli/backup/archive.ts';
+import { writeSummary } from '../../cli/backup/pruned-channel.ts';
 import { readChannel } from '../../cli/backup/restore.ts';
-import { writeSummary } from '../../cli/backup/summary.ts';
 import type { Summary } from '../../orderer/pruning/summary.ts';
 import { createChain, draftOf, sign } from '../pruning/signed-summary.ts';
 

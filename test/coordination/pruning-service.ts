@@ -1,6 +1,6 @@
 /** A gateway on orderers in memory that keep few blocks, and what others get from those blocks. */
 import type { Test } from 'tap';
-import { checkTree } from '../../cli/backup/tree-check.ts';
+import { checkTree } from '../../cli/backup/pruned-channel.ts';
 import { ChainReader } from '../../coordination/chain/current-chain.ts';
 import { fetchSnapshot } from '../../coordination/chain/fetch-snapshot.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
