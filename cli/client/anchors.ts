@@ -50,7 +50,7 @@ export function readAnchorFile(file: string, remedy?: string): VerifiedConfig {
       throw new Failure('configuration', `${file} cannot be used: ${why}.`);
     throw new Failure(
       'configuration',
-      `${file} is not a block 0 in stored form, nor an anchor (${why}). Copy it again, as a binary file.`,
+      `${file} is not a block 0 in stored form, nor a trust anchor (${why}). Copy it again, as a binary file.`,
     );
   }
 }

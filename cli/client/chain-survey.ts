@@ -244,7 +244,7 @@ function throwFailure(error: unknown): never {
   const invalid = errors.find((each) => each instanceof VerificationError);
   const anchors = dirname(ownAnchorFile(networkHome(), ''));
   const advice = existsSync(anchors)
-    ? ` If a restart has abandoned the anchor in ${anchors}, replace it by a new one.`
+    ? ` If a chain restart has abandoned the trust anchor in ${anchors}, replace it by a new one.`
     : '';
   throw invalid
     ? new Failure(

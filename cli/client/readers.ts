@@ -71,7 +71,9 @@ export const openProvingClient = (): Promise<Client> => openClient(findDefaultGe
 export const openEvidenceClient = (): Promise<Client> =>
   openClient().catch(() => {
     const client = createClient(ordererUrls(), undefined);
-    console.error('The members are not known, so only the given orderers are asked for evidence.');
+    console.error(
+      'The other orderers are not known, so only the given ones are asked for evidence.',
+    );
     return client;
   });
 

@@ -25,7 +25,7 @@ function describeAnchor(config: VerifiedConfig): string {
 }
 
 export const getAnchor = new Command('anchor')
-  .description('print the config in force as a root of trust, which takes the place of block 0')
+  .description('print the config in force as a trust anchor, which takes the place of block 0')
   .addOption(genesisOption())
   .option('--block <number>', 'the config after this block', parseWholeNumber)
   .addHelpText('after', exampleHelp('verbatim get anchor > main.anchor'))
@@ -48,7 +48,7 @@ export const getPass = signingCommand('pass')
   });
 
 export const verifyAnchor = new Command('anchor')
-  .description('print the id of an anchor, and verify that it descends from the trusted one')
+  .description('print the id of a trust anchor, and verify that it descends from the trusted one')
   .argument('<file>')
   .addOption(genesisOption())
   .addHelpText('after', exampleHelp('verbatim verify anchor main.anchor --genesis genesis.block'))

@@ -187,7 +187,7 @@ function describeFiles({ files, replaced }: RestoreResult): string[] {
     ),
     ...(replaced.some(({ previous }) => previous.includes('journal'))
       ? [
-          'The previous journal is there, too. It may have answered transactions that no ledger has, and a restart does not read it. If no other orderer is intact, move the previous files back before the start.',
+          'The previous journal is there, too. It may have answered transactions that no ledger has, and a chain restart does not read it. If no other orderer is intact, move the previous files back before the start.',
         ]
       : []),
   ];

@@ -126,7 +126,8 @@ async function restartChannels(
     }
   }
   throwFailures(failures);
-  if (!isNeeded && !wasInterrupted) throw new Failure('failed', 'There is nothing to restart.');
+  if (!isNeeded && !wasInterrupted)
+    throw new Failure('failed', 'Nothing was changed, because no chain restart is needed.');
 }
 
 function accessFromFlags(flags: Flags): Access {

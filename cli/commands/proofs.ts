@@ -58,11 +58,11 @@ export const getProof = getCommand('proof')
 
 export const getCheckpoint = getCommand('checkpoint')
   .description(
-    'print the size and root of the log, cosigned by a quorum; later chains must extend it',
+    'print a log checkpoint: the size and root of the log, cosigned by a quorum; later chains must extend it',
   )
   .option(
     '--for-witness <size>',
-    'print it as a request to an outside witness, whose last checkpoint has this size',
+    'print it as a request to an outside witness, whose last log checkpoint has this size',
     parseWholeNumber,
   )
   .addHelpText(
@@ -85,13 +85,13 @@ export const getPolicy = getCommand('policy')
   )
   .option(
     '--block <number>',
-    'the policy after this block, for a proof from before a change of members',
+    'the policy after this block, for a proof from before a change of the orderers',
     parseWholeNumber,
   )
   .addOption(
     new Option(
       '--for <file>',
-      'the policy under which this proof or checkpoint is valid',
+      'the policy under which this proof or log checkpoint is valid',
     ).conflicts('block'),
   )
   .addHelpText('after', exampleHelp('verbatim get policy > policy'))

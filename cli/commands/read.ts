@@ -147,7 +147,7 @@ const getGenesis = new Command('genesis')
 
 const get = new Command('get')
   .description(
-    'print a block, a header, transactions, a proof, a checkpoint, the policy, a receipt, evidence against orderers, an anchor, or the genesis hash',
+    'print a block, a header, transactions, a proof, a log checkpoint, the policy, a receipt, evidence against orderers, a trust anchor, or the genesis hash',
   )
   .addCommand(getBlock)
   .addCommand(getHeader)

@@ -135,9 +135,9 @@ const scrubCommand = new Command('scrub')
   )
   .option('--home <folder>', 'check only the orderer, counter or Fabric network of this folder')
   .option('--orderer <host:port...>', 'for running Fabric orderers: their admin ports')
-  .option('--ca-file <file>', 'for these ports, as for osnadmin')
-  .option('--client-cert <file>', 'the same')
-  .option('--client-key <file>', 'the same')
+  .option('--ca-file <file>', 'the CA of these ports, as for osnadmin')
+  .option('--client-cert <file>', 'the TLS certificate of an administrator')
+  .option('--client-key <file>', 'its private key')
   .addHelpText(
     'after',
     `\nOn the machine of an orderer, it checks that orderer.\n${exampleHelp('verbatim server scrub')}`,

@@ -110,7 +110,7 @@ const block = verifyCommand('block')
   .description('verify that a quorum signed a block; does not check the link to the previous block')
   .argument(
     '[files...]',
-    'common.Block in stored form (default: standard input), preceded by the config blocks since block 0 or the anchor, in order',
+    'common.Block in stored form (default: standard input), preceded by the config blocks since block 0 or the trust anchor, in order',
   )
   .addHelpText('after', exampleHelp('verbatim get block 1 --raw | verbatim verify block'))
   .action((files, { genesis }) =>
@@ -159,7 +159,7 @@ const chain = verifyCommand('chain')
   )
   .option(
     '--since <file>',
-    'instead, verify that the chain still has this checkpoint, proof or receipt; reads only configs and hashes',
+    'instead, verify that the chain still has this log checkpoint, proof or receipt; reads only configs and hashes',
   )
   .option(
     '--policy <file>',
@@ -198,7 +198,9 @@ const chain = verifyCommand('chain')
 
 export const commands = [
   new Command('verify')
-    .description('verify a proof, a receipt, a block, a whole chain, an anchor or evidence offline')
+    .description(
+      'verify a proof, a receipt, a block, a whole chain, a trust anchor or evidence offline',
+    )
     .addCommand(verifyProofCommand)
     .addCommand(receipt)
     .addCommand(evidence)

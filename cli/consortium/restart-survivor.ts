@@ -83,7 +83,7 @@ export function stillOrders(channel: string, { without }: Survivor): Failure {
   const advice = ` If it orders only with the vote of orderer ${without.join(' or ')}, which blocks every change, each other member first closes the port of the protocol to that orderer.`;
   return new Failure(
     'failed',
-    `A quorum of the orderers votes in ${channel}: there is nothing to restart.${without.length > 0 ? advice : ''}`,
+    `A quorum of the orderers votes in ${channel}, so no chain restart is needed.${without.length > 0 ? advice : ''}`,
   );
 }
 

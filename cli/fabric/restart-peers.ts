@@ -95,7 +95,7 @@ async function copyFromPeer(
       const { message } = error as Error;
       throw new Failure(
         'rejected',
-        `The blocks of the peer at ${chain.name} were not copied, and "${channel}" was not restarted: ${message}`,
+        `The blocks of the peer at ${chain.name} were not copied, so no chain restart of "${channel}" was made: ${message}`,
       );
     }
     progress.update(next, `Copying from ${chain.name}: ${next} of ${peerHeight} blocks`);

@@ -199,7 +199,7 @@ async function finishInterrupted(
   )
     throw new Failure(
       'failed',
-      'A quorum of the orderers is voting: there is nothing to restart. `verbatim network replace` replaces an orderer.',
+      'A quorum of the orderers is voting, so no chain restart is needed. `verbatim network replace` replaces an orderer.',
     );
   for (const name of [undefined, ...further]) {
     const record = new SignedRestart(home, name);

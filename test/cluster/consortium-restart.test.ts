@@ -9,7 +9,10 @@ t.test('consortium: restarts all channels after losing two machines', async (t) 
   const [alpha, beta, gamma, delta] = servers as [Server, Server, Server, Server];
   await alpha.require(['apply', await agree(['channel', 'trade'], [alpha, beta, gamma])]);
   await alpha.require(['submit', '--channel', 'trade'], 'before');
-  t.match(await delta.run(['propose', 'restart']), { code: 1, stderr: /nothing to restart/ });
+  t.match(await delta.run(['propose', 'restart']), {
+    code: 1,
+    stderr: /no chain restart is needed/,
+  });
 
   await Promise.all([beta.kill(), gamma.kill()]);
   const lost = await Promise.all([beta, gamma].map(({ name, key }) => addServer(name, key)));

@@ -62,7 +62,10 @@ t.test('fabric restart: restored orderers take back the later blocks of a peer',
   t.equal(await submit(2), 'block 2');
   const before = await fetchChain(2);
   const peer = await servePeer(t, home, before);
-  t.match(await fabric('restart', '--peer', peer), { code: 1, stderr: /nothing to restart/ });
+  t.match(await fabric('restart', '--peer', peer), {
+    code: 1,
+    stderr: /no chain restart is needed/,
+  });
 
   await fabric('down');
   const [fourth, later, restored] = [

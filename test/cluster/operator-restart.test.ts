@@ -41,5 +41,5 @@ t.test('network restart: restarts a channel in which all orderers lost their vot
     const { stdout, stderr } = await verbatim(command.split(' '), { VERBATIM_HOME: network.home });
     t.match(stdout + stderr, /restart in block [12].*admin/, command);
   }
-  t.match(await restart(), { code: 1, stderr: /nothing to restart/ });
+  t.match(await restart(), { code: 1, stderr: /no chain restart is needed/ });
 });

@@ -80,7 +80,7 @@ t.test(title, async (t: Test) => {
   t.match(await run('network remove 5'), { code: 0, stdout: /Stop .*\(http/ });
   t.match(await run('network remove 5'), { code: 0 }, 'it can be repeated');
   t.match(await run('network rekey 5'), { code: 2, stderr: /Its orderers: 1, 2, 3, 4/ });
-  t.match(await run('network restart'), { code: 1, stderr: /nothing to restart/ });
+  t.match(await run('network restart'), { code: 1, stderr: /no chain restart is needed/ });
 
   for (const id of [3, 4]) await stop(id);
   t.match(await run('network restart --replace 3 9'), { code: 2, stderr: /Orderer 9 is not in/ });

@@ -141,7 +141,7 @@ const restored =
       await network.start(isIntactRunning ? network.ids : restoredIds);
       const first = await underLie(() => network.run('network restart'));
       const findRestart = () => network.hashAt(witnessIds[0], answered.number + 1);
-      const isDenied = /nothing to restart/.test(first.stderr) && !(await findRestart());
+      const isDenied = /no chain restart is needed/.test(first.stderr) && !(await findRestart());
       assert(!isDenied, 'the command says that a stopped channel needs no restart');
       if (first.code !== 0 && isIntactRunning) {
         // A liar that does not take part can stop the command, which must name it. The next one must finish.

@@ -50,7 +50,7 @@ t.test('restart by file: one member stops no other orderer', async (t) => {
   const { scenario, administrator, parties, ...members } = await startMembers();
   const survey = await members.survey();
   administrator.lies.set(3, changeState({ hasStopped: true, hasVotingQuorum: false }));
-  await t.rejects(members.turn(members.draft(survey), 0), /nothing to restart/);
+  await t.rejects(members.turn(members.draft(survey), 0), /no chain restart is needed/);
   const forged = members.draft(
     survey,
     [1, 2].map((id) => members.cardFor(id, `forged ${id}`)),
@@ -100,7 +100,7 @@ t.test('restart by file: a liar cannot cut the chain, or block the restart', asy
 t.test('restart by file: a liar that is left out cannot pass for a voter', async (t) => {
   const { join, lose, propose, goRound, approve, apply } = await startMembers();
   const cards = [lose(1)];
-  await t.rejects(propose(0, cards), /nothing to restart\.$/);
+  await t.rejects(propose(0, cards), /no chain restart is needed\.$/);
   await t.rejects(propose(0, [], { without: [2] }), /closes the port/);
   const file = await approve(await propose(0, cards, withoutLiar), [1]);
   await apply(await approve(await goRound(file, [0, 2], withoutLiar), correct, [4]), [0, 2, 3]);
@@ -144,7 +144,7 @@ t.test('restart by file: a channel that lists the cards already is not stopped',
   const { join, cards, file, propose, goRound, approve, apply } = await loseTwo();
   await apply(await approve(await goRound(file, [0, 3]), correct), [0, 3]);
   await join();
-  await t.rejects(propose(0, cards), /nothing to restart/);
+  await t.rejects(propose(0, cards), /no chain restart is needed/);
 });
 
 t.test('restart by file: a restored orderer does not vote again in the same epoch', async (t) => {
