@@ -10,6 +10,7 @@ import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { diskFolder } from '../../base/io/disk.ts';
 import { ShortWriteError } from '../../base/io/urgent-writes.ts';
+import { keptKeysFile } from '../../fabric/channels/kept-keys.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto, fastestSigner } from '../../ledger/crypto/sodium.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
@@ -36,7 +37,7 @@ import {
   restoreLogStart,
 } from './pruned-channel.ts';
 import { planReplacement, type Replacement, replaceLedger } from './replace-ledger.ts';
-import { findWritingStage, restoreKeptKeys, writeMissingFiles } from './small-files.ts';
+import { findWritingStage, writeMissingFiles } from './small-files.ts';
 import {
   type ChannelSelection,
   channelFolderOf,
@@ -281,5 +282,36 @@ async function restoreListedKey(
   if (saved === undefined) return [];
   const file = existsSync(key) ? earlierKeyFileOf(key) : key;
   await writeDurably(file, saved, { mode: 0o600 });
+  return [file];
+}
+
+/** Each entry is a certificate, followed by its key. */
+const splitKeptKeys = (text: string): string[] => text.split(/(?=-----BEGIN CERTIFICATE-----)/);
+
+/**
+ * Adds the keys of the backup to the target's file, and returns its path if it has changed. Unlike other
+ * files, an existing one does not suffice: the orderer drops a key once the newest config no longer lists it.
+ */
+export async function restoreKeptKeys(
+  files: readonly SavedFile[],
+  { networkHome, bases }: RestorePlan,
+  { home, dataFolder }: RestoreTarget,
+): Promise<string[]> {
+  const file = join(dataFolder, keptKeysFile);
+  // The plan gives the files of the backed-up orderer only to that orderer.
+  const takesOwnFiles = bases.some(({ orderer }) => orderer === home);
+  const saved = files.find(({ base, path }) =>
+    base === 'network'
+      ? networkHome !== undefined && join(networkHome, path) === file
+      : base === 'parent' && path === keptKeysFile && takesOwnFiles,
+  );
+  if (saved === undefined) return [];
+  const present = existsSync(file) ? splitKeptKeys(readFileSync(file, 'utf8')) : [];
+  const certificateOf = (entry: string) => entry.split('-----END CERTIFICATE-----')[0];
+  const missing = splitKeptKeys(Buffer.from(saved.bytes).toString()).filter(
+    (entry) => !present.some((each) => certificateOf(each) === certificateOf(entry)),
+  );
+  if (missing.length === 0) return [];
+  await writeDurably(file, [...missing, ...present].join(''), { mode: 0o600 });
   return [file];
 }

@@ -22,7 +22,6 @@ import { findOwnCard } from '../network/card-file.ts';
 import { ownCardFile } from '../network/home.ts';
 import { type Contents, type FileEntry, type SavedFile, serverFolders } from './archive.ts';
 import { type BackupSource, listNames, readLedgerFolder, settingsNames } from './location.ts';
-import type { RestorePlan, RestoreTarget } from './targets.ts';
 
 /** The folder of each base; undefined if the files of that base are not wanted. */
 export type Bases = Readonly<Partial<Record<FileEntry['base'], string | undefined>>> & {
@@ -167,9 +166,6 @@ export async function readMemberKeys({ block, height }: LedgerReader): Promise<s
   return channelConfig(nodeCrypto, configBlock).consortium?.members.map(({ key }) => key) ?? [];
 }
 
-/** Each entry is a certificate, followed by its key. */
-const splitKeptKeys = (text: string): string[] => text.split(/(?=-----BEGIN CERTIFICATE-----)/);
-
 /**
  * The files with earlier TLS keys (`fabric/channels/kept-keys.ts`) of this Fabric orderer, and of all orderers of its local
  * network. A restored config may list a key that exists nowhere else, and a chain restart needs a quorum of the listed keys.
@@ -188,32 +184,4 @@ export function listKeptKeys({ kind, home, network }: BackupSource): FileEntry[]
     ...filesOf(home).map(() => ({ base: 'parent', path: keptKeysFile }) as const),
     ...ofNetwork.map((path) => ({ base: 'network', path }) as const),
   ];
-}
-
-/**
- * Adds the keys of the backup to the target's file, and returns its path if it has changed. Unlike other
- * files, an existing one does not suffice: the orderer drops a key once the newest config no longer lists it.
- */
-export async function restoreKeptKeys(
-  files: readonly SavedFile[],
-  { networkHome, bases }: RestorePlan,
-  { home, dataFolder }: RestoreTarget,
-): Promise<string[]> {
-  const file = join(dataFolder, keptKeysFile);
-  // The plan gives the files of the backed-up orderer only to that orderer.
-  const takesOwnFiles = bases.some(({ orderer }) => orderer === home);
-  const saved = files.find(({ base, path }) =>
-    base === 'network'
-      ? networkHome !== undefined && join(networkHome, path) === file
-      : base === 'parent' && path === keptKeysFile && takesOwnFiles,
-  );
-  if (saved === undefined) return [];
-  const present = existsSync(file) ? splitKeptKeys(readFileSync(file, 'utf8')) : [];
-  const certificateOf = (entry: string) => entry.split('-----END CERTIFICATE-----')[0];
-  const missing = splitKeptKeys(Buffer.from(saved.bytes).toString()).filter(
-    (entry) => !present.some((each) => certificateOf(each) === certificateOf(entry)),
-  );
-  if (missing.length === 0) return [];
-  await writeDurably(file, [...missing, ...present].join(''), { mode: 0o600 });
-  return [file];
 }

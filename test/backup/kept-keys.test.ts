@@ -2,7 +2,8 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { listKeptKeys, restoreKeptKeys } from '../../cli/backup/small-files.ts';
+import { restoreKeptKeys } from '../../cli/backup/restore.ts';
+import { listKeptKeys } from '../../cli/backup/small-files.ts';
 import { keptKeysFile } from '../../fabric/channels/kept-keys.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
