@@ -2,6 +2,8 @@
  * Checks arguments of applications in plain JavaScript, where the compiler does not: an object in place
  * of bytes would be ordered as zeros, and a missing `http://` would only show as a failed request.
  */
+
+import { type Cursor, parsePosition } from '../api/formats/positions.ts';
 import { requireEncodable } from '../base/text.ts';
 
 export function requireBytes(name: string, value: unknown): Uint8Array {
@@ -51,3 +53,12 @@ export function channelBases(orderers: readonly string[], channel: string | unde
 /** A decimal string that is exact as a number. */
 export const isBlockNumber = (number: unknown): number is string =>
   typeof number === 'string' && /^\d{1,15}$/.test(number);
+
+export const isDigest = (value: unknown): value is string =>
+  typeof value === 'string' && /^[\da-f]{64}$/.test(value);
+
+export function requirePosition(position: unknown): Required<Cursor> {
+  const cursor = typeof position === 'string' ? parsePosition(position) : undefined;
+  if (cursor?.known !== undefined) return { ...cursor, known: cursor.known };
+  throw new TypeError('`position` must be that of a transaction, such as 7:2@<hash of block 7>');
+}

@@ -15,7 +15,7 @@ import { witnessedNumber } from './light/witnesses.ts';
 import type { OrdererTurn, Reader } from './reader.ts';
 import {
   type Claimed,
-  hasProblem,
+  onProblem,
   parseClaim,
   ResponseError,
   smallBytesMax,
@@ -205,9 +205,7 @@ export class BlockStream<Item> {
     const isThere = await this.#reader.get(turn, `blocks/${number}/header`).then(
       (response) => parseClaim<HeaderJson>(response).hash === hash,
       // The link of the next block shows whether a pruned one was the same.
-      (error) =>
-        hasProblem(error, 'pruned') ||
-        (hasProblem(error, 'no-such-block') ? false : Promise.reject(error)),
+      onProblem({ pruned: true, 'no-such-block': false }),
     );
     if (isThere) return void denying.delete(turn.source);
     denying.add(turn.source);
@@ -229,10 +227,7 @@ export class BlockStream<Item> {
       .get(turn, `chain?minHeight=${next + 1}&timeout=${longPollSeconds}`, limits)
       .then(
         (response) => Number(parseClaim<ChainJson>(response).height),
-        (error) =>
-          hasProblem(error, 'no-such-block') || hasProblem(error, 'catching-up')
-            ? 0
-            : Promise.reject(error),
+        onProblem({ 'no-such-block': 0, 'catching-up': 0 }),
       );
     if (!(height > next)) {
       this.#onIdle(turn, wait);

@@ -19,8 +19,7 @@ import type { Evidence } from '../ledger/verify/evidence.ts';
 import type { Receipt } from '../ledger/verify/receipt.ts';
 import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
 import { formatProof, parseProof } from '../proofs/proof.ts';
-import { isInChain } from './abandoned-blocks.ts';
-import { type BlockName, encodeBlockName, toDataBytes } from './arguments.ts';
+import { type BlockName, encodeBlockName, requirePosition, toDataBytes } from './arguments.ts';
 import type { StreamOptions } from './block-stream.ts';
 import { findOldest, readLatestHeader, readNamedBlock } from './chain-ends.ts';
 import type { VerifiedTransaction } from './chain-verifier.ts';
@@ -31,9 +30,9 @@ import { checkHistory, findPolicy, type HistoryVerdict } from './history-check.t
 import { LogReader } from './log-reader.ts';
 import type { ClientOptions } from './options.ts';
 import { type ProvenSubmission, submitAndProve } from './proven-submission.ts';
-import { type KeyQuery, type ProvenTransaction, Prover } from './prover.ts';
+import { findByKey, type KeyQuery, type ProvenTransaction, prove } from './prover.ts';
 import { asBytes, Reader } from './reader.ts';
-import { parseJson } from './request.ts';
+import { onProblem, parseJson } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 import {
   streamBlocks,
@@ -44,7 +43,6 @@ import {
 import { describeBlock } from './transaction-json.ts';
 import { listUnverified, listVerified, type TransactionQuery } from './transaction-lists.ts';
 import { readEnvelope, readHeader, readReceipt, readTransaction } from './verified-reads.ts';
-import { makeWitnessRequest } from './witness-request.ts';
 
 /** For the sidecar, which needs whole verified blocks. The package does not export it. */
 export let readerOf: (client: Client) => Reader;
@@ -58,7 +56,6 @@ export class Client {
   readonly #reader: Reader;
   readonly #log: LogReader;
   readonly #submitter: DataSubmitter;
-  #createdProver: Prover | undefined;
 
   static {
     readerOf = (client) => client.#reader;
@@ -68,12 +65,6 @@ export class Client {
     this.#reader = new Reader(options);
     this.#log = new LogReader(this.#reader);
     this.#submitter = new DataSubmitter(this.#reader);
-  }
-
-  /** Throws without `trust`. */
-  get #prover(): Prover {
-    this.#createdProver ??= new Prover(this.#reader, this);
-    return this.#createdProver;
   }
 
   /** Submits one signed envelope (common.Envelope). With `trust`, the place of a certified one is confirmed. */
@@ -114,10 +105,7 @@ export class Client {
   async submitAndProve(
     submission: ProvenSubmission,
   ): Promise<ProvenTransaction & { readonly duplicate: boolean }> {
-    return submitAndProve(
-      { reader: this.#reader, prover: this.#prover, submitter: this.#submitter },
-      submission,
-    );
+    return submitAndProve(this.#reader, this.#submitter, submission);
   }
 
   /**
@@ -125,12 +113,12 @@ export class Client {
    * the ProblemError `no-such-transaction` if there is none.
    */
   async findByKey(query: KeyQuery): Promise<ProvenTransaction> {
-    return this.#prover.findByKey(query);
+    return findByKey(this.#reader, query);
   }
 
   /** Like `findByKey`, for an ID. */
   async prove(id: string): Promise<ProvenTransaction> {
-    return this.#prover.prove(id);
+    return prove(this.#reader, id);
   }
 
   /**
@@ -195,7 +183,7 @@ export class Client {
    * `oldSize`: that of the last checkpoint that the witness has cosigned, or 0.
    */
   witnessRequest(oldSize: number): Promise<string> {
-    return makeWitnessRequest(this.#log, oldSize);
+    return this.#log.readWitnessRequest(oldSize);
   }
 
   /** The anchor of the config in force, for the next `trust`, and the restarts on which all verified answers rest. */
@@ -221,8 +209,12 @@ export class Client {
    * True if the chain still has the block of this `position` of a transaction. After an AbandonedBlockError, a follower
    * undoes its transactions back to the newest one for which that holds. With `trust`, the answer is verified.
    */
-  isInChain(position: string): Promise<boolean> {
-    return isInChain(position, (number) => this.header(number));
+  async isInChain(position: string): Promise<boolean> {
+    const { known } = requirePosition(position);
+    return this.header(known.number).then(
+      ({ hash }) => hash === known.hash,
+      onProblem({ 'no-such-block': false }),
+    );
   }
 
   /**

@@ -8,7 +8,9 @@ import { toHex } from '../base/text.ts';
 import { parseBlock } from '../ledger/block.ts';
 import { parseCertificate } from '../ledger/certificate.ts';
 import type { ChannelConfig } from '../ledger/config/config.ts';
+import { readAnchor } from '../ledger/verify/anchor.ts';
 import type { SignedHeader } from '../ledger/verify/block-rejection.ts';
+import { verifyReceipt } from '../ledger/verify/receipt.ts';
 import { commonReason, type Reason } from '../ledger/verify/rejection.ts';
 import {
   type ChainVerdict,
@@ -19,13 +21,7 @@ import {
   type VerifiedTransaction,
 } from './chain-verifier.ts';
 import { type HttpSource, httpSource } from './http-source.ts';
-import {
-  configsUpTo,
-  findEpoch,
-  isAbandoned,
-  rootOf,
-  type VerifiedConfig,
-} from './light/configs.ts';
+import { configsUpTo, findEpoch, isAbandoned, type VerifiedConfig } from './light/configs.ts';
 import { LightClient } from './light/light-client.ts';
 import type { Turn } from './light/scheduler.ts';
 import { isPruned, VerificationError } from './light/source.ts';
@@ -68,6 +64,8 @@ type SourceTurn = Pick<Turn<string>, 'source' | 'signal'>;
 
 export class CurrentChain {
   readonly trust: Trust;
+  /** The config of block 0. */
+  readonly genesis: VerifiedConfig;
   readonly light: LightClient<HttpSource>;
   readonly #sources: readonly HttpSource[];
   /** The blocks that are being read, by orderer and number. Many submissions are answered with one block. */
@@ -85,10 +83,11 @@ export class CurrentChain {
     fetch: Fetch | undefined,
     onRestart?: ClientOptions['onRestart'],
   ) {
-    const { crypto, genesis } = trust;
+    const { crypto } = trust;
     const sources = bases.map((base) => httpSource(base, base, fetch));
-    const root = rootOf(crypto, genesis);
+    const { genesis, config: root } = readAnchor(crypto, trust.genesis);
     this.trust = trust;
+    this.genesis = genesis;
     this.#sources = sources;
     this.light = new LightClient({ crypto, root, sources, runtime: systemRuntime, onRestart });
   }
@@ -172,6 +171,13 @@ export class CurrentChain {
       );
       return describe(rebuildHeader(json), hash, known);
     }, ageMsMax);
+  }
+
+  /** Throws a ResponseError unless the receipt is valid under block 0. That does not show that the chain still has its block. */
+  verifyReceipt(receipt: unknown) {
+    const verdict = verifyReceipt(this.trust.crypto, receipt, this.genesis.bytes);
+    if (verdict.ok) return verdict;
+    throw rejectedResponse(verdict.reason, `invalid receipt: ${verdict.why}`);
   }
 
   /** All configs up to the one in force. Throws unless enough orderers show it. */

@@ -7,14 +7,15 @@ import type { TransactionJson } from '../api/formats/json-types.ts';
 import { attempt } from '../base/attempt.ts';
 import { anySignal } from '../base/signals.ts';
 import { equalBytes } from '../ledger/protobuf.ts';
+import { isDigest } from './arguments.ts';
 import type { SubmitOptions } from './envelope-submission.ts';
 import { doubledMs, type OrdererTurn, type Reader } from './reader.ts';
 import {
   type Claimed,
-  hasProblem,
   isRejection,
   isTemporary,
   mayBeAccepted,
+  onProblem,
   ProblemError,
   parseClaim,
   ResponseError,
@@ -168,14 +169,14 @@ export class DataSubmitter {
     const { chain } = this.#reader;
     if (chain === undefined) return claim as TransactionJson;
     const { id, status, duplicate, block: place } = claim;
-    if (typeof id !== 'string' || !/^[\da-f]{64}$/.test(id)) return undefined;
+    if (!isDigest(id)) return undefined;
     const flags = typeof duplicate === 'boolean' && { duplicate };
     if (status !== 'certified') return { id, status: 'admitted', ...flags } as const;
     const number = attempt(() => blockNumberOf(place));
     if (number === undefined) return undefined;
     const block = await this.#reader
       .askOne((turn) => chain.readBlock(turn, number), { first: source, signal })
-      .catch((error) => (hasProblem(error, 'no-such-block') ? undefined : Promise.reject(error)));
+      .catch(onProblem({ 'no-such-block': undefined }));
     const index = block && attempt(() => requireIndex(block, id, place));
     if (index === undefined || !equalBytes(block!.transactions[index]!.data, data))
       return undefined;

@@ -1,15 +1,17 @@
 /** Connects the light client to the REST interface of orderers. */
 import type { ChainJson, ClaimJson, HeaderJson } from '../api/formats/json-types.ts';
 import { splitList } from '../ledger/envelope.ts';
-import { isBlockNumber } from './arguments.ts';
+import { isBlockNumber, isDigest } from './arguments.ts';
 import type { Source } from './light/source.ts';
 import {
   type Fetch,
+  type FetchOptions,
   fetchBody,
-  fetchSmallJson,
-  ProblemError,
+  onProblem,
+  parseClaim,
   parseJson,
   ResponseError,
+  smallBytesMax,
 } from './request.ts';
 import { fetchStoredBlock, fetchStoredBlocks } from './stored-blocks.ts';
 
@@ -24,15 +26,14 @@ export type HttpSource = Required<Source>;
 
 /** `base`: the URL below which the orderer at `url` has the routes of the channel. */
 export function httpSource(url: string, base = `${url}/v1`, fetch?: Fetch): HttpSource {
-  const header = async (number: number, signal: AbortSignal): Promise<HeaderJson> => {
-    const options = { fetch, signal, timeoutMs, bytesMax: headerBytesMax };
-    return parseJson((await fetchBody(`${base}/blocks/${number}/header`, options)).body);
-  };
+  const read = (path: string, signal: AbortSignal, content?: Partial<FetchOptions>) =>
+    fetchBody(`${base}/${path}`, { fetch, signal, timeoutMs, bytesMax: smallBytesMax, ...content });
+  const header = async (number: number, signal: AbortSignal): Promise<HeaderJson> =>
+    parseJson((await read(`blocks/${number}/header`, signal, { bytesMax: headerBytesMax })).body);
   return {
     url,
     async state(signal) {
-      const options = { fetch, signal, timeoutMs };
-      const { height, oldest = '0' } = await fetchSmallJson<ChainJson>(`${base}/chain`, options);
+      const { height, oldest = '0' } = parseClaim<ChainJson>(await read('chain', signal));
       return { height: toNumber(height, 'height'), oldest: toNumber(oldest, 'oldest block') };
     },
     blocks: async (from, countMax, signal) =>
@@ -40,16 +41,11 @@ export function httpSource(url: string, base = `${url}/v1`, fetch?: Fetch): Http
         ? [await fetchStoredBlock(base, from, signal, fetch)]
         : fetchStoredBlocks(base, from, { fetch, countMax, signal }),
     claim: (nonce, signal) =>
-      fetchSmallJson(`${base}/claim?nonce=${nonce}`, { fetch, signal, timeoutMs }).then(
-        readClaim,
-        ignoreUnknownRoute,
-      ),
+      read(`claim?nonce=${nonce}`, signal).then(parseClaim).then(readClaim, ignoreUnknownRoute),
     async configs(after, signal) {
       const accept = 'application/vnd.verbatim.blocks';
-      const options = { fetch, signal, timeoutMs, accept, bytesMax: configPage.bytesMax };
-      const page = await fetchBody(`${base}/configs?after=${after}`, options).catch(
-        ignoreUnknownRoute,
-      );
+      const content = { accept, bytesMax: configPage.bytesMax };
+      const page = await read(`configs?after=${after}`, signal, content).catch(ignoreUnknownRoute);
       return page && (splitList(page.body, configPage.countMax) ?? []);
     },
     lastConfigAt: async (number, signal) =>
@@ -63,12 +59,9 @@ export function httpSource(url: string, base = `${url}/v1`, fetch?: Fetch): Http
 }
 
 /** Orderers of version 0.4 and earlier lack some routes. */
-function ignoreUnknownRoute(error: unknown): undefined {
-  if (error instanceof ProblemError && error.code === 'not-found') return undefined;
-  throw error;
-}
+const ignoreUnknownRoute = onProblem({ 'not-found': undefined });
 
-function toNumber(text: string | undefined, what: string): number {
+function toNumber(text: unknown, what: string): number {
   if (isBlockNumber(text)) return Number(text);
   throw new ResponseError(`the response has no valid ${what}`);
 }
@@ -80,8 +73,8 @@ export function readClaim(json: object): ClaimJson {
   const isValid =
     Number.isSafeInteger(id) &&
     [height, oldest, lastConfigBlock].every(isBlockNumber) &&
-    [tip, history, address, signature].every((text) => typeof text === 'string') &&
-    [tip, history].every((text) => /^[\da-f]{64}$/.test(text));
+    [tip, history].every(isDigest) &&
+    [address, signature].every((text) => typeof text === 'string');
   if (isValid) return { id, height, tip, oldest, lastConfigBlock, history, address, signature };
   throw new ResponseError('the response is not a claim');
 }

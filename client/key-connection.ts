@@ -2,7 +2,7 @@
  * Opens key connections (`api/formats/key-certificate.ts`), for orderers, commands and gateways. The proof of a key holds for one
  * connection, so unlike a token, the orderer that gets it cannot use it at another one.
  */
-import { createHmac, createPrivateKey, randomUUID, X509Certificate } from 'node:crypto';
+import { createHmac, randomUUID, X509Certificate } from 'node:crypto';
 import { isIP, Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import {
@@ -13,6 +13,7 @@ import {
 import type { AddressGuard } from '../base/address-guard.ts';
 import { attempt } from '../base/attempt.ts';
 import { signerFromPem } from '../ledger/crypto/node.ts';
+import { privateKeyPemOfSeed } from '../ledger/ed25519-seed.ts';
 import { publicKeyId } from '../ledger/public-key.ts';
 import { createAgentFetch } from './agent-fetch.ts';
 import { type Credentials, createFetch } from './credentials.ts';
@@ -34,8 +35,6 @@ export type AnyCredentials = Credentials | KeyCredentials;
 export const keyTokenPrefix = 'vbk_';
 
 const handshakeTimeoutMs = 10_000;
-/** PKCS #8, up to the 32 bytes of the key. */
-const ed25519Prefix = Buffer.from('302e020100300506032b657004220420', 'hex');
 
 /** `key`: a private key as PEM. */
 export function createKeyIdentity(key: string, attachment?: Uint8Array): KeyIdentity {
@@ -51,12 +50,7 @@ export function createKeyIdentity(key: string, attachment?: Uint8Array): KeyIden
 export function identityOfToken(token: string | undefined): KeyIdentity | undefined {
   if (!token?.startsWith(keyTokenPrefix)) return undefined;
   const seed = createHmac('sha256', 'verbatim/token-key/1').update(token).digest();
-  const key = createPrivateKey({
-    key: Buffer.concat([ed25519Prefix, seed]),
-    format: 'der',
-    type: 'pkcs8',
-  });
-  return createKeyIdentity(key.export({ format: 'pem', type: 'pkcs8' }).toString());
+  return createKeyIdentity(privateKeyPemOfSeed(seed));
 }
 
 export const createRandomIdentity = (): KeyIdentity =>

@@ -1,5 +1,5 @@
 /** Reads the transparency log of a channel: proofs, checkpoints, and the policy that its configs give. */
-import { toHex } from '../base/text.ts';
+import { toBase64, toHex } from '../base/text.ts';
 import { computeEnvelopeId } from '../ledger/envelope.ts';
 import { equalBytes, fromUtf8 } from '../ledger/protobuf.ts';
 import { hasFormerKey, isForgeable } from '../ledger/verify/anchor.ts';
@@ -11,7 +11,7 @@ import {
 } from '../proofs/chain-policy.ts';
 import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
 import { type Consistency, checkConsistency } from '../proofs/consistency.ts';
-import { type Inclusion, rootOfInclusion } from '../proofs/merkle.ts';
+import { consistencyProofOf, type Inclusion, rootOfInclusion } from '../proofs/merkle.ts';
 import { parseProof, proofBytesMax, verifyProof } from '../proofs/proof.ts';
 import { noteBytesMax } from '../proofs/signed-note.ts';
 import { type Rejected, toVerdict } from '../proofs/text-format.ts';
@@ -67,8 +67,8 @@ export class LogReader {
       const served = fromUtf8(
         await this.#fetch(turn, `transactions/${id}/proof`, 'text/plain', proofBytesMax),
       );
-      const { envelope, checkpoint } = requireValid(toVerdict(() => parseProof(served)));
-      requireValid(toVerdict(() => parseCheckpoint(checkpoint)));
+      const { envelope, checkpoint } = parseServed(parseProof, served);
+      parseServed(parseCheckpoint, checkpoint);
       const proof = served.slice(0, -checkpoint.length) + (await this.#complete(checkpoint));
       const trust = this.#reader.chain?.trust;
       if (trust === undefined) return proof;
@@ -97,8 +97,34 @@ export class LogReader {
     return (await this.selectLargest(await this.readCheckpoints(2 * witnessCount - 1))).text;
   }
 
+  /**
+   * The body of `add-checkpoint` for an outside witness (c2sp.org/tlog-witness). Such a witness verifies only the shared key
+   * of the log, with which a faulty orderer can sign anything, and it never leaves a checkpoint that it has accepted. So it
+   * must get only checkpoints whose cosignatures were verified.
+   *
+   * `oldSize`: that of the last checkpoint that the witness has cosigned. Throws a RangeError if the log is smaller.
+   */
+  async readWitnessRequest(oldSize: number): Promise<string> {
+    if (!Number.isSafeInteger(oldSize) || oldSize < 0)
+      throw new TypeError('the size at the witness must be 0 or a positive whole number');
+    const { sha256 } = this.trust.crypto;
+    // It fails unless enough orderers confirm the config whose members must cosign.
+    const configs = await this.readConfigs();
+    const count = 2 * this.witnessCount(configs.at(-1)!) - 1;
+    const later = await this.selectLargest(await this.readCheckpoints(count, oldSize));
+    if (oldSize > later.size)
+      throw new RangeError(
+        `the witness has ${oldSize} entries, and the log only ${later.size}: a restore has abandoned them, or the witness has accepted a false checkpoint`,
+      );
+    const needsProof = oldSize > 0 && oldSize < later.size;
+    const proof = needsProof
+      ? consistencyProofOf(sha256, await this.#readInclusion(oldSize - 1, later))
+      : [];
+    return [`old ${oldSize}`, ...proof.map(toBase64), '', later.text].join('\n');
+  }
+
   /** The path of an entry of a verified checkpoint, from the tiles of any orderer. */
-  readInclusion(index: number, { size, root }: Checkpoint): Promise<Inclusion> {
+  #readInclusion(index: number, { size, root }: Checkpoint): Promise<Inclusion> {
     const { sha256 } = this.trust.crypto;
     return this.#reader.askOne(async (turn) => {
       const falseTiles = rejectedResponse('forged', 'the tiles do not belong to the checkpoint');
@@ -172,7 +198,7 @@ export class LogReader {
     const served = fromUtf8(
       await this.#fetch(turn, `log/checkpoint${query}`, 'text/plain', noteBytesMax),
     );
-    const { origin, size, root } = requireValid(toVerdict(() => parseCheckpoint(served)));
+    const { origin, size, root } = parseServed(parseCheckpoint, served);
     const text = await this.#complete(served);
     const trust = this.#reader.chain?.trust;
     if (trust) await this.#verify((policy) => verifyCheckpoint(trust.crypto, text, policy));
@@ -208,7 +234,9 @@ export class LogReader {
   }
 }
 
-function requireValid<Valid extends { readonly ok: true }>(verdict: Valid | Rejected): Valid {
+/** Turns the `Rejection` of a parser into the error for an invalid response. */
+function parseServed<Parsed>(parse: (text: string) => Parsed, text: string): Parsed {
+  const verdict = toVerdict(() => parse(text));
   if (verdict.ok) return verdict;
   throw rejectedResponse(verdict.reason, verdict.why);
 }

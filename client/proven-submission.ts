@@ -8,7 +8,7 @@ import type { AsyncSigner } from './async-signer.ts';
 import { createEnvelopeAsync, decodeEnvelope, type EnvelopeOptions } from './create-envelope.ts';
 import type { DataSubmitter } from './data-submission.ts';
 import { submitEnvelope } from './envelope-submission.ts';
-import type { ProvenTransaction, Prover } from './prover.ts';
+import { findByKey, type ProvenTransaction, proveSigned } from './prover.ts';
 import { type Reader, retryPauseMs } from './reader.ts';
 import {
   createProblemError,
@@ -38,12 +38,6 @@ type Steps = {
   readonly envelope?: Uint8Array;
 };
 
-type Parts = {
-  readonly reader: Reader;
-  readonly prover: Prover;
-  readonly submitter: DataSubmitter;
-};
-
 /** True if an orderer says that an earlier call has used the key. That envelope has another time, even with the same data. */
 const isKeyUsed = (error: unknown): boolean =>
   error instanceof AggregateError
@@ -51,15 +45,21 @@ const isKeyUsed = (error: unknown): boolean =>
     : hasProblem(error, 'identity-conflict') || hasProblem(error, 'idempotency-conflict');
 
 export async function submitAndProve(
-  parts: Parts,
+  reader: Reader,
+  submitter: DataSubmitter,
   submission: ProvenSubmission,
 ): Promise<ProvenTransaction & { readonly duplicate: boolean }> {
+  const { channel } = reader.trustedChain.genesis;
   const { timeoutSeconds = 30, signal } = submission;
   const data = toDataBytes(submission.data);
-  const { scheduler } = parts.reader;
-  const { submit, prove, known, envelope } = await prepare(parts, { ...submission, data });
+
+  const { submit, prove, known, envelope } = await prepare(reader, submitter, {
+    ...submission,
+    data,
+    channel,
+  });
   const deadlineMs = systemRuntime.now() + 1000 * timeoutSeconds;
-  for (let round = 1; ; await scheduler.pause(retryPauseMs(round++), signal)) {
+  for (let round = 1; ; await reader.scheduler.pause(retryPauseMs(round++), signal)) {
     const [answer, orderer] = await submit().catch((error) => {
       if (isKeyUsed(error)) return [];
       // The rejection of a repeat says nothing about the first attempt.
@@ -75,7 +75,7 @@ export async function submitAndProve(
     });
     if (proven === undefined) {
       // An orderer that has named an older transaction with the same data must not get the next attempt.
-      if (orderer !== undefined) parts.submitter.avoid(orderer);
+      if (orderer !== undefined) submitter.avoid(orderer);
       continue;
     }
     const duplicate = envelope
@@ -90,8 +90,12 @@ export async function submitAndProve(
 }
 
 async function prepare(
-  { reader, prover, submitter }: Parts,
-  { signer, ...submission }: ProvenSubmission & { readonly data: Uint8Array },
+  reader: Reader,
+  submitter: DataSubmitter,
+  {
+    signer,
+    ...submission
+  }: ProvenSubmission & { readonly data: Uint8Array; readonly channel: string },
 ): Promise<Steps> {
   const { data, timeoutSeconds = 30, signal } = submission;
   const waiting = { timeoutSeconds, ...(signal && { signal }) };
@@ -104,16 +108,16 @@ async function prepare(
     );
     return {
       submit: () => submitter.submit(data, { ...waiting, idempotencyKey }),
-      prove: () => prover.findByKey({ idempotencyKey }),
+      prove: () => findByKey(reader, { idempotencyKey }),
       known: { idempotencyKey },
     };
   }
-  const envelope = await createEnvelopeAsync({ ...submission, signer, channel: prover.channel });
+  const envelope = await createEnvelopeAsync({ ...submission, signer });
   const { nonce, creator } = headerViews(parseEnvelope(envelope)!.payload)!;
   return {
     envelope,
     submit: async () => [await submitEnvelope(reader, envelope, waiting)],
-    prove: () => prover.proveSigned(nonce, creator),
+    prove: () => proveSigned(reader, nonce, creator),
     known: { id: decodeEnvelope(envelope).id },
   };
 }

@@ -11,15 +11,15 @@ import {
 } from '../api/formats/idempotency-keys.ts';
 import type { TransactionJson } from '../api/formats/json-types.ts';
 import { fromBase64, toHex } from '../base/text.ts';
+import type { Crypto } from '../ledger/crypto-interface.ts';
 import { headerViews, parseEnvelope, serializedIdentity } from '../ledger/envelope.ts';
 import { empty, equalBytes } from '../ledger/protobuf.ts';
-import { readAnchor } from '../ledger/verify/anchor.ts';
-import { type Receipt, verifyReceipt } from '../ledger/verify/receipt.ts';
+import type { Receipt } from '../ledger/verify/receipt.ts';
 import { parseEntry } from '../proofs/entry.ts';
 import { parseProof } from '../proofs/proof.ts';
-import { requireCount, requireKey } from './arguments.ts';
+import { isDigest, requireCount, requireKey } from './arguments.ts';
 import { type DecodedEnvelope, decodeEnvelope, isSignedByCreator } from './create-envelope.ts';
-import type { CurrentChain } from './current-chain.ts';
+import { LogReader } from './log-reader.ts';
 import type { OrdererTurn, Reader } from './reader.ts';
 import { findAgreed } from './rejections.ts';
 import {
@@ -31,6 +31,7 @@ import {
   rejectedResponse,
   totalFailure,
 } from './request.ts';
+import { readReceipt } from './verified-reads.ts';
 
 export type ProvenTransaction = DecodedEnvelope & {
   readonly block: number;
@@ -59,129 +60,123 @@ export type KeyQuery = {
   readonly line?: number | undefined;
 };
 
-/** Both verify their results, and try the next orderer after an invalid one. */
-type ProofSource = {
-  proof(id: string): Promise<string>;
-  receipt(id: string): Promise<Receipt>;
-};
-
-export class Prover {
-  readonly #reader: Reader;
-  readonly #chain: CurrentChain;
-  readonly #source: ProofSource;
-  readonly channel: string;
-
-  constructor(reader: Reader, source: ProofSource) {
-    const chain = reader.trustedChain;
-    this.#reader = reader;
-    this.#chain = chain;
-    this.#source = source;
-    this.channel = readAnchor(chain.trust.crypto, chain.trust.genesis).genesis.channel;
-  }
-
-  async prove(id: string): Promise<ProvenTransaction> {
-    const { envelope, block, index, timeMs, evidence } = await this.#readProof(id).catch((error) =>
-      hasProblem(error, 'not-logged') ? this.#readReceipt(id) : Promise.reject(error),
+export async function prove(reader: Reader, id: string): Promise<ProvenTransaction> {
+  const chain = reader.trustedChain;
+  const { envelope, block, index, timeMs, evidence } = await new LogReader(reader)
+    .readProof(id)
+    .then(
+      (proof) => {
+        const { entry, envelope } = parseProof(proof);
+        return { ...parseEntry(entry), envelope, evidence: { proof } };
+      },
+      async (error) => {
+        if (!hasProblem(error, 'not-logged')) throw error;
+        const receipt = await reader.askOne((turn) => readReceipt(reader, turn, id));
+        return {
+          ...chain.verifyReceipt(receipt),
+          envelope: fromBase64(receipt.envelope)!,
+          evidence: { receipt },
+        };
+      },
     );
-    const time = timeMs > 0 ? new Date(timeMs).toISOString() : null;
-    return { ...decodeEnvelope(envelope), block, index, time, envelope, ...evidence };
-  }
+  const time = timeMs > 0 ? new Date(timeMs).toISOString() : null;
+  return { ...decodeEnvelope(envelope), block, index, time, envelope, ...evidence };
+}
 
-  async #readProof(id: string) {
-    const proof = await this.#source.proof(id);
-    const { entry, envelope } = parseProof(proof);
-    return { ...parseEntry(entry), envelope, evidence: { proof } };
+export async function findByKey(reader: Reader, query: KeyQuery): Promise<ProvenTransaction> {
+  const { sha256 } = reader.trustedChain.trust.crypto;
+  const { signer, certificate = signer?.publicKeyPem, msp, client, line } = query;
+  const key = requireKey(query.idempotencyKey);
+  const index = requireCount('index', query.index ?? 0);
+  if (signer === undefined && certificate === undefined) {
+    if (msp !== undefined || line !== undefined)
+      throw new TypeError('`msp` and `line` need the `signer` or its `certificate`');
+    return findSignedByOrderer(reader, key, index, client);
   }
+  if (client !== undefined) throw new TypeError('give either `signer` or `client`');
+  if (typeof certificate !== 'string' || normalisePem(certificate) === undefined)
+    throw new TypeError('`signer.publicKeyPem` or `certificate` must be a text in PEM format');
+  const nonce = writerNonceOf(sha256, key, index, requireCount('line', line ?? 0));
+  const [creator = empty, other] = creatorsOf(msp ?? defaultMspId, certificate);
+  return proveSigned(reader, nonce, creator)
+    .catch((error) =>
+      other && hasProblem(error, 'no-such-transaction')
+        ? proveSigned(reader, nonce, other)
+        : Promise.reject(error),
+    )
+    .catch((error) => {
+      if (!hasProblem(error, 'no-such-transaction')) throw error;
+      // The orderer was asked for an ID, which the application has never seen.
+      const detail = `No transaction of this signer was found for the key ${JSON.stringify(key)}. ${error.message}`;
+      throw new ProblemError({ ...error.problem, detail }, error.retryAfterMs);
+    });
+}
 
-  async #readReceipt(id: string) {
-    const receipt = await this.#source.receipt(id);
-    const { crypto, genesis } = this.#chain.trust;
-    const verdict = verifyReceipt(crypto, receipt, readAnchor(crypto, genesis).genesis.bytes);
-    if (!verdict.ok) throw rejectedResponse(verdict.reason, `invalid receipt: ${verdict.why}`);
-    return { ...verdict, envelope: fromBase64(receipt.envelope)!, evidence: { receipt } };
-  }
+/** The transaction that this creator has signed with this nonce. */
+export async function proveSigned(
+  reader: Reader,
+  nonce: Uint8Array,
+  creator: Uint8Array,
+): Promise<ProvenTransaction> {
+  const { crypto } = reader.trustedChain.trust;
+  const proven = await prove(reader, toHex(crypto.sha256(nonce, creator)));
+  if (isSigned(crypto, proven, nonce, [creator])) return proven;
+  const detail = `Transaction ${proven.id} has the ID of this key and signer, but not their signature. Under writers=anyone, any client can take an ID.`;
+  throw createProblemError(409, 'identity-conflict', detail, { id: proven.id });
+}
 
-  async findByKey(query: KeyQuery): Promise<ProvenTransaction> {
-    const { signer, certificate = signer?.publicKeyPem, msp, client, line } = query;
-    const key = requireKey(query.idempotencyKey);
-    const index = requireCount('index', query.index ?? 0);
-    if (signer === undefined && certificate === undefined) {
-      if (msp !== undefined || line !== undefined)
-        throw new TypeError('`msp` and `line` need the `signer` or its `certificate`');
-      return this.#findSignedByOrderer(key, index, client);
-    }
-    if (client !== undefined) throw new TypeError('give either `signer` or `client`');
-    if (typeof certificate !== 'string' || normalisePem(certificate) === undefined)
-      throw new TypeError('`signer.publicKeyPem` or `certificate` must be a text in PEM format');
-    const { sha256 } = this.#chain.trust.crypto;
-    const nonce = writerNonceOf(sha256, key, index, requireCount('line', line ?? 0));
-    const [creator = empty, other] = creatorsOf(msp ?? defaultMspId, certificate);
-    return this.proveSigned(nonce, creator)
-      .catch((error) =>
-        other && hasProblem(error, 'no-such-transaction')
-          ? this.proveSigned(nonce, other)
-          : Promise.reject(error),
-      )
-      .catch((error) => {
-        if (!hasProblem(error, 'no-such-transaction')) throw error;
-        // The orderer was asked for an ID, which the application has never seen.
-        const detail = `No transaction of this signer was found for the key ${JSON.stringify(key)}. ${error.message}`;
-        throw new ProblemError({ ...error.problem, detail }, error.retryAfterMs);
-      });
-  }
+async function findSignedByOrderer(
+  reader: Reader,
+  key: string,
+  index: number,
+  client: string | undefined,
+) {
+  const chain = reader.trustedChain;
+  const { crypto } = chain.trust;
+  const named = await askForId(reader, key, index, client);
+  const proven = await prove(reader, named.id);
+  const name = (client ?? named.client) || undefined;
+  const nonce = ordererNonceOf(crypto.sha256, name, key, index);
+  const configs = await chain.withConfigs(async (known) => known.configs);
+  const creators = configs
+    .flatMap(({ consenters }) => consenters)
+    .map(({ mspId, identity }) => serializedIdentity(mspId, identity));
+  if (isSigned(crypto, proven, nonce, creators)) return proven;
+  const why = rejectedResponse(
+    'unproven',
+    `no orderer has signed transaction ${proven.id} for this key`,
+  );
+  throw totalFailure('the transaction of the key is not proved', [why]);
+}
 
-  /** The transaction that this creator has signed with this nonce. */
-  async proveSigned(nonce: Uint8Array, creator: Uint8Array): Promise<ProvenTransaction> {
-    const proven = await this.prove(toHex(this.#chain.trust.crypto.sha256(nonce, creator)));
-    if (this.#isSigned(proven, nonce, [creator])) return proven;
-    const detail = `Transaction ${proven.id} has the ID of this key and signer, but not their signature. Under writers=anyone, any client can take an ID.`;
-    throw createProblemError(409, 'identity-conflict', detail, { id: proven.id });
-  }
+/**
+ * Each orderer can sign a transaction for the key, and only the first one in the chain counts. No proof shows which
+ * that is, or which name this client has. So enough orderers to include a correct one must give the same answer.
+ */
+async function askForId(reader: Reader, key: string, index: number, client: string | undefined) {
+  const parameters = { key, index: `${index}`, ...(client !== undefined && { client }) };
+  const path = `transactions/by-key?${new URLSearchParams(parameters)}`;
+  const attempt = async (turn: OrdererTurn) => {
+    const { id, status, client } = parseClaim<TransactionJson>(await reader.get(turn, path));
+    if (!isDigest(id)) throw new ResponseError('the response has no valid ID');
+    // Another orderer may have admitted another transaction for the key.
+    if (status === 'admitted')
+      throw createProblemError(404, 'no-such-transaction', 'The key is in no block yet.');
+    return { id, client: typeof client === 'string' ? client : undefined };
+  };
+  const { witnessCount } = reader;
+  const isEnough = (answers: readonly object[]) => findAgreed(answers, witnessCount) !== undefined;
+  return findAgreed(await reader.ask(attempt, { width: witnessCount, isEnough }), witnessCount)!;
+}
 
-  async #findSignedByOrderer(key: string, index: number, client: string | undefined) {
-    const named = await this.#askForId(key, index, client);
-    const proven = await this.prove(named.id);
-    const name = (client ?? named.client) || undefined;
-    const nonce = ordererNonceOf(this.#chain.trust.crypto.sha256, name, key, index);
-    const configs = await this.#chain.withConfigs(async (known) => known.configs);
-    const creators = configs
-      .flatMap(({ consenters }) => consenters)
-      .map(({ mspId, identity }) => serializedIdentity(mspId, identity));
-    if (this.#isSigned(proven, nonce, creators)) return proven;
-    const why = rejectedResponse(
-      'unproven',
-      `no orderer has signed transaction ${proven.id} for this key`,
-    );
-    throw totalFailure('the transaction of the key is not proved', [why]);
-  }
-
-  /**
-   * Each orderer can sign a transaction for the key, and only the first one in the chain counts. No proof shows which
-   * that is, or which name this client has. So enough orderers to include a correct one must give the same answer.
-   */
-  async #askForId(key: string, index: number, client: string | undefined) {
-    const reader = this.#reader;
-    const parameters = { key, index: `${index}`, ...(client !== undefined && { client }) };
-    const path = `transactions/by-key?${new URLSearchParams(parameters)}`;
-    const attempt = async (turn: OrdererTurn) => {
-      const { id, status, client } = parseClaim<TransactionJson>(await reader.get(turn, path));
-      if (typeof id !== 'string' || !/^[\da-f]{64}$/.test(id))
-        throw new ResponseError('the response has no valid ID');
-      // Another orderer may have admitted another transaction for the key.
-      if (status === 'admitted')
-        throw createProblemError(404, 'no-such-transaction', 'The key is in no block yet.');
-      return { id, client: typeof client === 'string' ? client : undefined };
-    };
-    const { witnessCount } = reader;
-    const isEnough = (answers: readonly object[]) =>
-      findAgreed(answers, witnessCount) !== undefined;
-    return findAgreed(await reader.ask(attempt, { width: witnessCount, isEnough }), witnessCount)!;
-  }
-
-  #isSigned({ envelope }: ProvenTransaction, nonce: Uint8Array, creators: readonly Uint8Array[]) {
-    const headers = headerViews(parseEnvelope(envelope)?.payload ?? empty);
-    if (headers === undefined || !equalBytes(headers.nonce, nonce)) return false;
-    if (!creators.some((creator) => equalBytes(creator, headers.creator))) return false;
-    return isSignedByCreator(this.#chain.trust.crypto, envelope);
-  }
+function isSigned(
+  crypto: Crypto,
+  { envelope }: ProvenTransaction,
+  nonce: Uint8Array,
+  creators: readonly Uint8Array[],
+) {
+  const headers = headerViews(parseEnvelope(envelope)?.payload ?? empty);
+  if (headers === undefined || !equalBytes(headers.nonce, nonce)) return false;
+  if (!creators.some((creator) => equalBytes(creator, headers.creator))) return false;
+  return isSignedByCreator(crypto, envelope);
 }

@@ -7,9 +7,9 @@ import type { ChainJson, HeaderJson } from '../api/formats/json-types.ts';
 import { withTimeout } from '../base/signals.ts';
 import { fromHex } from '../base/text.ts';
 import type { BlockHeader } from '../ledger/types.ts';
-import { isBlockNumber } from './arguments.ts';
+import { channelBases, isBlockNumber } from './arguments.ts';
 import { httpSource } from './http-source.ts';
-import { type Fetch, ProblemError, parseJson, readBody, request } from './request.ts';
+import { type Fetch, hasProblem, onProblem, parseJson, readBody, request } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 
 /** An orderer without a new block responds after this time. */
@@ -21,8 +21,6 @@ const confirmationTimeoutMs = 3_000;
 const chainBytesMax = 1 << 12;
 /** Orderers end a list with the header that reaches 4 MiB. */
 const headersBytesMax = 8 << 20;
-/** Responses to a long poll that ran out, of this and of earlier versions. */
-const noNewBlockCodes: ReadonlySet<string> = new Set(['no-such-block', 'catching-up']);
 
 const isNumber = (value: unknown): boolean => /^\d{1,15}$/.test(String(value));
 
@@ -53,7 +51,7 @@ export class RemoteChain {
     setMaxListeners(0, this.#closed.signal);
     this.#fetch = fetch;
     this.name = name;
-    this.#base = `${name.replace(/\/$/, '')}/v1/channels/${encodeURIComponent(channel)}`;
+    this.#base = channelBases([name], channel)[0]!;
   }
 
   /**
@@ -62,16 +60,15 @@ export class RemoteChain {
    */
   async height(known: number): Promise<number> {
     const url = `${this.#base}/chain?minHeight=${known + 1}&timeout=${longPollSeconds}`;
-    try {
-      const body = await this.#read(url, responseTimeoutMs);
-      const { height, oldest } = parseJson<Partial<ChainJson>>(body);
-      if (!isNumber(height)) throw new Error('the response has no valid height');
-      this.oldest = isNumber(oldest) ? Number(oldest) : 0;
-      return Number(height);
-    } catch (error) {
-      if (error instanceof ProblemError && noNewBlockCodes.has(error.code)) return known;
-      throw error;
-    }
+    // Orderers of this and of earlier versions end a long poll with one of these problems.
+    const body = await this.#read(url, responseTimeoutMs).catch(
+      onProblem({ 'no-such-block': undefined, 'catching-up': undefined }),
+    );
+    if (body === undefined) return known;
+    const { height, oldest } = parseJson<Partial<ChainJson>>(body);
+    if (!isNumber(height)) throw new Error('the response has no valid height');
+    this.oldest = isNumber(oldest) ? Number(oldest) : 0;
+    return Number(height);
   }
 
   /**
@@ -81,8 +78,7 @@ export class RemoteChain {
   async confirmedHeight(): Promise<number> {
     const url = `${this.#base}/blocks/${Number.MAX_SAFE_INTEGER}/header`;
     const error = await this.#read(url, confirmationTimeoutMs).catch((error: unknown) => error);
-    const isDenial = error instanceof ProblemError && error.code === 'no-such-block';
-    const height = isDenial ? error.problem['height'] : undefined;
+    const height = hasProblem(error, 'no-such-block') ? error.problem['height'] : undefined;
     if (!isNumber(height)) throw new Error(`${this.name} has not confirmed its height`);
     return Number(height);
   }
@@ -91,10 +87,7 @@ export class RemoteChain {
   blocks(from: number, countMax: number, bytesMax: number): Promise<Uint8Array[]> {
     return withTimeout(this.#closed.signal, responseTimeoutMs, (signal) =>
       fetchStoredBlocks(this.#base, from, { fetch: this.#fetch, countMax, bytesMax, signal }),
-    ).catch((error) => {
-      if (error instanceof ProblemError && error.code === 'pruned') return [];
-      throw error;
-    });
+    ).catch(onProblem({ pruned: [] }));
   }
 
   /** The headers of these blocks, `to` exclusive, or of the first ones. Orderers before version 0.4 serve only single ones. */

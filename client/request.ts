@@ -41,6 +41,15 @@ export function createProblemError(
 export const hasProblem = (error: unknown, code: string): error is ProblemError =>
   error instanceof ProblemError && error.code === code;
 
+/** For `catch`: gives the result for the code of a problem, and rethrows any other error. */
+export const onProblem =
+  <T>(results: Readonly<Record<string, T>>) =>
+  (error: unknown): T => {
+    if (error instanceof ProblemError && Object.hasOwn(results, error.code))
+      return results[error.code]!;
+    throw error;
+  };
+
 /** There is a response, but it is invalid, or comes from a proxy and not from an orderer. */
 export class ResponseError extends Error {
   override readonly name = 'ResponseError';
@@ -234,14 +243,6 @@ export async function fetchBody(
   } finally {
     cancel();
   }
-}
-
-/** Fetches a small object. */
-export async function fetchSmallJson<T extends object>(
-  url: string,
-  options: Omit<FetchOptions, 'bytesMax'>,
-): Promise<T> {
-  return parseClaim<T>(await fetchBody(url, { ...options, bytesMax: smallBytesMax })) as T;
 }
 
 /**

@@ -1,11 +1,11 @@
 /** The streams of a client: blocks, headers and transactions. With `trust`, they are built from verified blocks. */
 import { matchesFilter } from '../api/formats/envelope-content.ts';
 import type { BlockJson, HeaderEventJson, HeaderJson } from '../api/formats/json-types.ts';
-import { type KnownBlock, parsePosition } from '../api/formats/positions.ts';
+import type { KnownBlock } from '../api/formats/positions.ts';
 import { attempt } from '../base/attempt.ts';
 import { fromBase64, toBase64 } from '../base/text.ts';
 import { empty } from '../ledger/protobuf.ts';
-import { isBlockNumber } from './arguments.ts';
+import { isBlockNumber, requirePosition } from './arguments.ts';
 import {
   BlockStream,
   type StreamOptions,
@@ -91,7 +91,8 @@ export async function* streamTransactions(
 ): AsyncGenerator<VerifiedTransaction, void, void> {
   if (reader.chain === undefined)
     throw new TypeError('`transactionStream` verifies, so the client needs the option `trust`');
-  const cursor = position === undefined || position === null ? undefined : readPosition(position);
+  const cursor =
+    position === undefined || position === null ? undefined : requirePosition(position);
   const start = { from: cursor?.block ?? from, known: cursor?.known };
   for await (const { header, transactions } of followBlocks(reader, start, options)) {
     const firstIndex = Number(header.number) === cursor?.block ? cursor.index : 0;
@@ -165,10 +166,4 @@ function startOf({ from = 'latest', previousHash: hash }: StreamOptions): Start 
   if (typeof from === 'number' && from > 0 && /^[\da-f]{64}$/.test(hash))
     return { from, known: { number: from - 1, hash } };
   throw new TypeError('`previousHash` needs 64 hexadecimal digits, and a number above 0 as `from`');
-}
-
-function readPosition(position: string) {
-  const cursor = typeof position === 'string' ? parsePosition(position) : undefined;
-  if (cursor?.known !== undefined) return cursor;
-  throw new TypeError('`position` must be that of a transaction, such as 7:2@<hash of block 7>');
 }

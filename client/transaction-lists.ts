@@ -9,7 +9,7 @@ import { findLatest, findOldest } from './chain-ends.ts';
 import type { ProvedBlock } from './current-chain.ts';
 import type { Attempt, OrdererTurn, Reader } from './reader.ts';
 import { findAgreed } from './rejections.ts';
-import { hasProblem, parseJson, ResponseError } from './request.ts';
+import { hasProblem, onProblem, parseJson, ResponseError } from './request.ts';
 import { blockNumberOf, type Decoding, describeTransaction } from './transaction-json.ts';
 import { isTime, readHeader } from './verified-reads.ts';
 
@@ -122,9 +122,7 @@ function findNumber(
 ): Promise<number> {
   return reader
     .askOne((turn) => readHeader(reader, turn, name), { signal })
-    .then(blockNumberOf, (error) =>
-      hasProblem(error, 'no-such-block') ? Infinity : Promise.reject(error),
-    );
+    .then(blockNumberOf, onProblem({ 'no-such-block': Infinity }));
 }
 
 function findLowest(reader: Reader, name: BlockName, query: TransactionQuery) {

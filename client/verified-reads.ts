@@ -5,13 +5,7 @@
 import type { HeaderJson, TransactionJson } from '../api/formats/json-types.ts';
 import { toHex } from '../base/text.ts';
 import { parseBlockHeader } from '../ledger/block.ts';
-import { readAnchor } from '../ledger/verify/anchor.ts';
-import {
-  makeReceipt,
-  type Receipt,
-  rebuildBlock,
-  verifyReceipt,
-} from '../ledger/verify/receipt.ts';
+import { makeReceipt, type Receipt, rebuildBlock } from '../ledger/verify/receipt.ts';
 import { type BlockName, encodeBlockName } from './arguments.ts';
 import type { ProvedBlock } from './current-chain.ts';
 import { asBytes, type OrdererTurn, type Reader } from './reader.ts';
@@ -154,14 +148,12 @@ export async function readEnvelope(reader: Reader, id: string): Promise<Uint8Arr
 export async function readReceipt(reader: Reader, turn: OrdererTurn, id: string): Promise<Receipt> {
   const claim = parseClaim<Receipt>(await reader.get(turn, `transactions/${id}/receipt`));
   const chain = reader.trustedChain;
-  const { crypto } = chain.trust;
-  const { genesis } = readAnchor(crypto, chain.trust.genesis);
-  const verdict = verifyReceipt(crypto, claim, genesis.bytes);
-  if (!verdict.ok) throw rejectedResponse(verdict.reason, `invalid receipt: ${verdict.why}`);
+  const { genesis, trust } = chain;
+  const verdict = chain.verifyReceipt(claim);
   // This holds the block to the anchor, and can also prove one that is older.
   const block = await chain.verifyBlock(verdict.block, rebuildBlock(claim as Receipt));
   const configs = await chain.withConfigs(async (known) => known.configs);
-  return makeReceipt(crypto, {
+  return makeReceipt(trust.crypto, {
     channel: genesis.channel,
     genesisHash: toHex(genesis.hash),
     blockBytes: block.bytes,
