@@ -45,7 +45,7 @@ export class DerReader {
   }
 
   /** Reads the content of the next element. */
-  read(tag: number): Uint8Array | undefined {
+  read(tag = this.tag): Uint8Array | undefined {
     const contentAt = this.tag === tag ? this.#readHeader() : undefined;
     return contentAt === undefined ? undefined : this.#bytes.subarray(contentAt, this.#at);
   }

@@ -71,7 +71,7 @@ function assemble(
   const kept: Uint8Array[] = [];
   const envelopeIds: Uint8Array[] = [];
   for (const batch of batches) {
-    for (const [row, envelope] of envelopesOf(batch).entries()) {
+    for (const [row, envelope] of splitBatch(batch.lengths, batch.envelopes)!.entries()) {
       const envelopeId = envelopeIdAt(batch.envelopeIds, row);
       try {
         if (seen.add(envelopeId, 0, 1, block >>> 0, kept.length) === 0) continue;
@@ -159,10 +159,6 @@ function splitBatch(lengths: Uint8Array, envelopes: Uint8Array): Uint8Array[] | 
   return at === envelopes.length ? items : undefined;
 }
 
-function envelopesOf(batch: EncodedBatch): Uint8Array[] {
-  return splitBatch(batch.lengths, batch.envelopes) ?? [];
-}
-
 function isConsistent(batch: EncodedBatch): boolean {
   return (
     splitBatch(batch.lengths, batch.envelopes) !== undefined &&
@@ -233,9 +229,7 @@ function rowKeys(envelopeIds: Uint8Array, from: number, count: number): string[]
   if (!(from >= 0 && count >= 0 && 32 * (from + count) <= envelopeIds.length)) {
     throw new RangeError('the rows are outside the envelope IDs');
   }
-  return Array.from({ length: count }, (_, row) =>
-    keyOf(envelopeIds.subarray(32 * (from + row), 32 * (from + row + 1))),
-  );
+  return Array.from({ length: count }, (_, row) => keyOf(envelopeIdAt(envelopeIds, from + row)));
 }
 
 /** One character per byte: the shortest string that represents all 32 bytes exactly. */

@@ -3,14 +3,14 @@
  * kinds are supported: "at least n of these identities", and "anyone", which is 0 of none. Other
  * policies, such as Fabric's roles within an organisation, read as an empty list of identities.
  */
-import { encodePolicy, type Policy, policyTypes } from '../fabric/config-tree.ts';
-import { encodeThreshold } from '../fabric/encode-policy.ts';
+import { encodePolicy, type Policy } from '../fabric/config-tree.ts';
+import { thresholdPolicy } from '../fabric/encode-policy.ts';
 import { equalBytes } from '../protobuf.ts';
 import { readMessage } from '../protobuf-messages.ts';
 
 /** Requires signatures of at least `threshold` of the identities (msp.SerializedIdentity). */
 export function signaturePolicy(threshold: number, identities: readonly Uint8Array[]): Policy {
-  return { type: policyTypes.signature, value: encodeThreshold(threshold, 'identity', identities) };
+  return thresholdPolicy(threshold, 'identity', identities);
 }
 
 /** Requires signatures of more than half of the identities. */

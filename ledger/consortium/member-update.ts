@@ -11,13 +11,7 @@
  */
 
 import { encodeStatement, identityPem, statedValue } from '../config/approval.ts';
-import {
-  type ChannelConfig,
-  type ConfigRejection,
-  type ConfigVerdict,
-  readConfig,
-  rejection,
-} from '../config/config.ts';
+import { type ChannelConfig, type ConfigVerdict, readConfig, rejection } from '../config/config.ts';
 import { encodeConfig } from '../config/encode-config.ts';
 import { checkRestartInterval } from '../config/transition.ts';
 import {
@@ -141,19 +135,13 @@ export function validateMemberUpdate(
   );
 }
 
-type Approved = {
-  readonly kind: 'approved';
-  readonly part: ChannelTerms;
-  readonly valid: readonly Approval[];
-};
-
 function checkApproved(
   crypto: Crypto,
   config: ChannelConfig,
   terms: Terms,
   approvals: readonly Approval[],
   timeMs: number,
-): Approved | ConfigRejection {
+) {
   const part = findPart(config, terms);
   if (part.kind === 'rejected') return part;
   if (timeMs > terms.expiresMs) return rejection('config-unauthorised', 'the proposal has expired');
@@ -161,7 +149,7 @@ function checkApproved(
   const byKey = new Map(approvals.map((approval) => [canonicalPem(approval.key), approval]));
   const { lack, valid } = tallyApprovals(crypto, config, terms, [...byKey.values()]);
   return lack === undefined
-    ? { kind: 'approved', part, valid }
+    ? ({ kind: 'approved', part, valid } as const)
     : rejection('config-unauthorised', lack);
 }
 

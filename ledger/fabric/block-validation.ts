@@ -7,40 +7,36 @@ import { serializedIdentity } from '../envelope.ts';
 import { type FaultModelName, faultModelOf } from '../fault-model.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
-import { type ConfigGroup, type Policy, policyTypes } from './config-tree.ts';
-import { encodeThreshold } from './encode-policy.ts';
+import { type ConfigGroup, findOrdererPolicy, type Policy, policyTypes } from './config-tree.ts';
+import { thresholdPolicy } from './encode-policy.ts';
 import { Message, parseMessage } from './message.ts';
 import { principalKinds } from './msp/principal.ts';
 import type { FabricConsenter } from './values.ts';
 
+type ListedIdentity = Pick<FabricConsenter, 'mspId' | 'identity'>;
+
 /** The policy for these consenters, in the only form that Fabric accepts if the model is `byzantine`. */
 export function blockValidationPolicy(
-  consenters: readonly Pick<FabricConsenter, 'mspId' | 'identity'>[],
+  consenters: readonly ListedIdentity[],
   model: FaultModelName = 'byzantine',
 ): Policy {
   const quorum = Math.max(1, faultModelOf(model, consenters.length).quorum);
   const identities = consenters.map(({ mspId, identity }) => serializedIdentity(mspId, identity));
-  return { type: policyTypes.signature, value: encodeThreshold(quorum, 'identity', identities) };
+  return thresholdPolicy(quorum, 'identity', identities);
 }
-
-export const findBlockValidation = (channelGroup: ConfigGroup): Policy | undefined =>
-  channelGroup.groups.get('Orderer')?.policies.get('BlockValidation')?.policy;
 
 /** True if the channel's policy requires the quorum of this model among exactly these consenters. */
 export function isQuorumPolicy(
   channelGroup: ConfigGroup,
-  consenters: readonly Pick<FabricConsenter, 'mspId' | 'identity'>[],
+  consenters: readonly ListedIdentity[],
   model: FaultModelName,
 ): boolean {
-  const actual = findBlockValidation(channelGroup)?.value ?? empty;
+  const actual = findOrdererPolicy(channelGroup, 'BlockValidation')?.value ?? empty;
   return equalBytes(blockValidationPolicy(consenters, model).value, actual);
 }
 
 /** The identities in a BlockValidation policy. Meaningless for other policies. */
-export function listedIdentities({
-  type,
-  value,
-}: Policy): Pick<FabricConsenter, 'mspId' | 'identity'>[] {
+export function listedIdentities({ type, value }: Policy): ListedIdentity[] {
   if (type !== policyTypes.signature) return [];
   return parseMessage('SignaturePolicyEnvelope', value).identities.flatMap((bytes) => {
     const { principalClassification, principal } = parseMessage('MSPPrincipal', bytes);

@@ -101,6 +101,9 @@ function wholeSets(group: ConfigGroup, changes: ConfigGroup): [ConfigGroup, Conf
   return [read, written];
 }
 
+export const findOrdererPolicy = (channelGroup: ConfigGroup, name: string): Policy | undefined =>
+  channelGroup.groups.get('Orderer')?.policies.get(name)?.policy;
+
 /** The result has the same keys in the same order. */
 export function mapValues<Item, Result>(
   items: Iterable<readonly [string, Item]> | undefined,

@@ -6,12 +6,12 @@ import { encodeMessage } from '../protobuf-messages.ts';
 import { type Policy, policyTypes } from './config-tree.ts';
 import { mspRoles, principalKinds } from './msp/principal.ts';
 
-/** The SignaturePolicyEnvelope "at least n of these". `principals`: MSPRole or SerializedIdentity. */
-export function encodeThreshold(
+/** The policy "at least n of these". `principals`: MSPRole or SerializedIdentity. */
+export function thresholdPolicy(
   threshold: number,
   kind: keyof typeof principalKinds,
   principals: readonly Uint8Array[],
-): Uint8Array {
+): Policy {
   // `signed_by` is part of a oneof, which is encoded even if it is 0.
   const signedByTag = varint(proto.SignaturePolicy.signedBy * 8 + wireTypes.varint);
   const rules = principals.map((_, index) =>
@@ -22,7 +22,8 @@ export function encodeThreshold(
   const identities = principals.map((principal) =>
     encodeMessage('MSPPrincipal', { principalClassification: principalKinds[kind], principal }),
   );
-  return encodeMessage('SignaturePolicyEnvelope', { rule, identities });
+  const value = encodeMessage('SignaturePolicyEnvelope', { rule, identities });
+  return { type: policyTypes.signature, value };
 }
 
 const metaRules = { ANY: 0, ALL: 1, MAJORITY: 2 } as const;
@@ -39,5 +40,5 @@ export function rolePolicy(mspId: string, ...roles: readonly (typeof mspRoles)[n
   const principals = roles.map((role) =>
     concat([organisation, uintField(proto.MSPRole.role, mspRoles.indexOf(role))]),
   );
-  return { type: policyTypes.signature, value: encodeThreshold(1, 'role', principals) };
+  return thresholdPolicy(1, 'role', principals);
 }

@@ -28,9 +28,10 @@ export function openEnvelope(bytes: Uint8Array, expected: HeaderType) {
     };
   });
   if (header === undefined) throw new ConfigError('envelope must have a Header');
-  const channelHeader = inContext('error unmarshalling ChannelHeader', () => {
+  const { type, channel, epoch } = inContext('error unmarshalling ChannelHeader', () => {
     const message = new Message(header.bytes(proto.Header.channelHeader));
-    readTimestamp(message.bytes(proto.ChannelHeader.timestamp));
+    // Of the time and the ID, only the encoding matters.
+    new Message(message.bytes(proto.ChannelHeader.timestamp));
     message.text(proto.ChannelHeader.txId);
     return {
       type: message.int32(proto.ChannelHeader.type),
@@ -38,7 +39,7 @@ export function openEnvelope(bytes: Uint8Array, expected: HeaderType) {
       epoch: message.uint(proto.ChannelHeader.epoch),
     };
   });
-  const { type, channel, epoch } = channelHeader;
+
   if (type !== expected) {
     const name = headerTypeNames[type] ?? type;
     throw new ConfigError(`invalid type ${name}, expected ${headerTypeNames[expected]}`);
@@ -59,9 +60,6 @@ export function openEnvelope(bytes: Uint8Array, expected: HeaderType) {
   };
 }
 
-/** google.protobuf.Timestamp, of which only the encoding matters. */
-const readTimestamp = (bytes: Uint8Array) => new Message(bytes);
-
 function parseData(data: Uint8Array, type: HeaderType): Message {
   const context = `error unmarshalling message for type ${headerTypeNames[type]}`;
   return inContext(context, () => new Message(data));
@@ -79,20 +77,16 @@ export function parseConfigEnvelope(data: Uint8Array) {
 }
 
 /** common.ConfigUpdateEnvelope. Its parts are parsed when they are needed, as in Fabric. */
-export type ConfigUpdateEnvelope = {
-  /** In the header of the envelope. */
-  readonly channel: string;
-  /** common.ConfigUpdate */
-  readonly update: Uint8Array;
-  readonly signatures: readonly Uint8Array[];
-};
+export type ConfigUpdateEnvelope = ReturnType<typeof openConfigUpdate>;
 
 /** `envelope`: common.Envelope of type CONFIG_UPDATE */
-export function openConfigUpdate(envelope: Uint8Array): ConfigUpdateEnvelope {
+export function openConfigUpdate(envelope: Uint8Array) {
   const { channel, data } = openEnvelope(envelope, headerTypes.configUpdate);
   const message = parseData(data, headerTypes.configUpdate);
   return {
+    /** In the header of the envelope. */
     channel,
+    /** common.ConfigUpdate */
     update: message.read(layouts.ConfigUpdateEnvelope.configUpdate),
     signatures: message.read(layouts.ConfigUpdateEnvelope.signatures),
   };

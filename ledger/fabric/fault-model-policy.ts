@@ -15,7 +15,7 @@ import {
   faultModelOf,
 } from '../fault-model.ts';
 import { isQuorumPolicy } from './block-validation.ts';
-import { type ConfigGroup, type Policy, policyTypes } from './config-tree.ts';
+import { type ConfigGroup, findOrdererPolicy, type Policy, policyTypes } from './config-tree.ts';
 import { metaPolicy } from './encode-policy.ts';
 import { parseMessage } from './message.ts';
 import { hasConsenterIdentities, readRaftConsenters } from './raft.ts';
@@ -31,9 +31,6 @@ export type StatedFaultModel = {
 
 export const faultModelPolicy = ({ name, counters }: StatedFaultModel): Policy =>
   metaPolicy('ANY', [name, ...counters.map(formatCounter)].join(','));
-
-export const findFaultModelPolicy = (channelGroup: ConfigGroup): Policy | undefined =>
-  channelGroup.groups.get('Orderer')?.policies.get(faultModelPolicyName)?.policy;
 
 /** Undefined if the policy is malformed. */
 export function parseFaultModelPolicy({ type, value }: Policy): StatedFaultModel | undefined {
@@ -66,7 +63,7 @@ export function readMembership(
   consensus: Consensus,
   orderers: readonly FabricConsenter[],
 ) {
-  const policy = findFaultModelPolicy(channelGroup);
+  const policy = findOrdererPolicy(channelGroup, faultModelPolicyName);
   const stated = policy ? parseFaultModelPolicy(policy) : unstated;
   const { name, counters } = stated ?? unstated;
   const listed =

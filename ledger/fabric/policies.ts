@@ -9,7 +9,7 @@ import { rootGroup } from './config-map.ts';
 import { type ConfigGroup, mapValues, type Policy, policyTypes } from './config-tree.ts';
 import { ConfigError, inContext, isMalformed, parseMessage } from './message.ts';
 import type { Identity, MspManager, SignedData } from './msp/msp.ts';
-import { SignaturePolicy } from './signature-policy.ts';
+import { readSignaturePolicy } from './signature-policy.ts';
 
 /** Different identities whose signatures are valid, and the verdicts of policies about them. */
 export class Signers {
@@ -72,7 +72,7 @@ export class GroupPolicies {
     const place = `policy ${name} at path ${this.#path}`;
     switch (type) {
       case policyTypes.signature:
-        return compile(place, 'SignaturePolicy', () => new SignaturePolicy(msps, value));
+        return compile(place, 'SignaturePolicy', () => readSignaturePolicy(msps, value));
       case policyTypes.implicitMeta:
         return compile(`implicit ${place}`, 'ImplicitMetaPolicy', () => this.#implicitMeta(value));
       default:

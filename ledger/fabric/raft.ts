@@ -6,8 +6,8 @@
 import { attempt } from '../../base/attempt.ts';
 import type { FaultModelName } from '../fault-model.ts';
 import type { Fields } from '../protobuf-messages.ts';
-import { findBlockValidation, isQuorumPolicy, listedIdentities } from './block-validation.ts';
-import type { ConfigGroup } from './config-tree.ts';
+import { isQuorumPolicy, listedIdentities } from './block-validation.ts';
+import { type ConfigGroup, findOrdererPolicy } from './config-tree.ts';
 import { parseMessage } from './message.ts';
 import type { FabricConsenter } from './values.ts';
 
@@ -30,7 +30,7 @@ export function readRaftConsenters(
 ): readonly FabricConsenter[] {
   const consenters = attempt(() => parseRaftMetadata(metadata).consenters);
   if (consenters === undefined) return [];
-  const policy = findBlockValidation(channelGroup);
+  const policy = findOrdererPolicy(channelGroup, 'BlockValidation');
   const listed = policy ? listedIdentities(policy) : [];
   // The Byzantine quorum counts in every model, so that a mismatch with the model can be reported.
   const isQuorum =

@@ -14,6 +14,8 @@ import { ConfigError, Message, parseMessage } from './message.ts';
 import type { Identity, MspManager } from './msp/msp.ts';
 import { principalKinds } from './msp/principal.ts';
 
+type Principal = ReturnType<typeof readPrincipal>;
+
 type Rule =
   | { readonly kind: 'signedBy'; readonly principal: Principal }
   | { readonly kind: 'nOutOf'; readonly count: number; readonly rules: readonly Rule[] };
@@ -22,34 +24,28 @@ type Rule =
 const rulesMax = 10_000;
 const levelsMax = 32;
 
-export class SignaturePolicy {
-  readonly #rule: Rule;
-
-  /** Throws in Fabric's words if `bytes` are no valid common.SignaturePolicyEnvelope. */
-  constructor(msps: MspManager, bytes: Uint8Array) {
-    const { version, rule, identities } = parseMessage('SignaturePolicyEnvelope', bytes);
-    const principals = identities.map((principal) => new Principal(msps, principal));
-    if (version !== 0) {
-      const expected = 'This evaluator only understands messages of version 0';
-      throw new ConfigError(`${expected}, but version was ${version}`);
-    }
-    if (rule === undefined) throw new ConfigError('Empty policy element');
-    this.#rule = readRule(rule, principals, 1, { rules: 0 });
+/** Throws in Fabric's words if `bytes` are no valid common.SignaturePolicyEnvelope. */
+export function readSignaturePolicy(msps: MspManager, bytes: Uint8Array) {
+  const { version, rule, identities } = parseMessage('SignaturePolicyEnvelope', bytes);
+  const principals = identities.map((principal) => readPrincipal(msps, principal));
+  if (version !== 0) {
+    const expected = 'This evaluator only understands messages of version 0';
+    throw new ConfigError(`${expected}, but version was ${version}`);
   }
-
-  /** Undefined if the identities satisfy the policy, else the reason. */
-  evaluate({ identities }: { readonly identities: readonly Identity[] }): string | undefined {
-    const isSatisfied = evaluate(this.#rule, identities, new Uint8Array(identities.length));
-    return isSatisfied ? undefined : 'signature set did not satisfy policy';
-  }
-
-  isSatisfiable(): boolean {
-    return isSatisfiable(this.#rule);
-  }
+  if (rule === undefined) throw new ConfigError('Empty policy element');
+  const root = readRule(rule, principals, 1, { rules: 0 });
+  return {
+    /** Undefined if the identities satisfy the policy, else the reason. */
+    evaluate({ identities }: { readonly identities: readonly Identity[] }): string | undefined {
+      const isSatisfied = evaluate(root, identities, new Uint8Array(identities.length));
+      return isSatisfied ? undefined : 'signature set did not satisfy policy';
+    },
+    isSatisfiable: () => isSatisfiable(root),
+  };
 }
 
 function isSatisfiable(rule: Rule): boolean {
-  if (rule.kind === 'signedBy') return rule.principal.mayExist;
+  if (rule.kind === 'signedBy') return rule.principal.mayExist();
   return rule.rules.filter(isSatisfiable).length >= rule.count;
 }
 
@@ -103,47 +99,30 @@ function evaluate(rule: Rule, identities: readonly Identity[], used: Uint8Array)
  * A set of identities: a role or unit in an organisation, or one certificate. Most identities are
  * excluded by their organisation or certificate, before the principal is evaluated.
  */
-class Principal {
-  readonly #msps: MspManager;
-  readonly #bytes: Uint8Array;
-  readonly #mspId: string | undefined;
-  /** msp.SerializedIdentity, if the principal is one certificate. */
-  readonly #identity: Uint8Array | undefined;
-  /** Its certificate, empty if no organisation has such a member. Read when it is first needed. */
-  #certificate: Uint8Array | undefined;
-
-  /** `bytes`: msp.MSPPrincipal */
-  constructor(msps: MspManager, bytes: Uint8Array) {
-    this.#msps = msps;
-    this.#bytes = bytes;
-    const { principalClassification: classification, principal } = parseMessage(
-      'MSPPrincipal',
-      bytes,
-    );
-    if (classification <= principalKinds.identity) this.#mspId = readMspId(principal);
-    if (classification === principalKinds.identity) this.#identity = principal;
-  }
-
-  /** False if it names an organisation that the channel does not have, or an invalid certificate. */
-  get mayExist(): boolean {
-    if (this.#identity === undefined)
-      return this.#mspId === undefined || this.#msps.msps.some(({ id }) => id === this.#mspId);
-    const identity = this.#msps.identity(this.#identity);
-    return identity !== undefined && identity.validate() === undefined;
-  }
-
-  isSatisfiedBy(identity: Identity): boolean {
-    if (this.#mspId !== undefined && this.#mspId !== identity.mspId) return false;
-    if (this.#identity !== undefined) {
-      this.#certificate ??= this.#msps.identity(this.#identity)?.certificate ?? empty;
-      if (!equalBytes(this.#certificate, identity.certificate)) return false;
-    }
-    return identity.satisfies(this.#bytes);
-  }
-}
-
-/** The MSP ID, which MSPRole, OrganizationUnit and SerializedIdentity all have in the same field. */
-function readMspId(principal: Uint8Array): string | undefined {
-  // Nothing satisfies a malformed principal.
-  return attempt(() => new Message(principal).text(proto.MSPRole.mspIdentifier));
+function readPrincipal(msps: MspManager, bytes: Uint8Array) {
+  const { principalClassification: kind, principal } = parseMessage('MSPPrincipal', bytes);
+  // MSPRole, OrganizationUnit and SerializedIdentity have it in the same field. Nothing satisfies a malformed principal.
+  const mspId =
+    kind <= principalKinds.identity
+      ? attempt(() => new Message(principal).text(proto.MSPRole.mspIdentifier))
+      : undefined;
+  const isCertificate = kind === principalKinds.identity;
+  /** Empty if no organisation has such a member. Read when it is first needed. */
+  let certificate: Uint8Array | undefined;
+  return {
+    /** False if it names an organisation that the channel does not have, or an invalid certificate. */
+    mayExist(): boolean {
+      if (!isCertificate) return mspId === undefined || msps.msps.some(({ id }) => id === mspId);
+      const identity = msps.identity(principal);
+      return identity !== undefined && identity.validate() === undefined;
+    },
+    isSatisfiedBy(identity: Identity): boolean {
+      if (mspId !== undefined && mspId !== identity.mspId) return false;
+      if (isCertificate) {
+        certificate ??= msps.identity(principal)?.certificate ?? empty;
+        if (!equalBytes(certificate, identity.certificate)) return false;
+      }
+      return identity.satisfies(bytes);
+    },
+  };
 }

@@ -5,7 +5,7 @@
  */
 
 import { equalBytes } from '../protobuf.ts';
-import type { ConfigGroup, Policy } from './config-tree.ts';
+import { type ConfigGroup, findOrdererPolicy, type Policy } from './config-tree.ts';
 import { metaPolicy } from './encode-policy.ts';
 import { ConfigError } from './message.ts';
 
@@ -24,9 +24,7 @@ export function statedSwitch(
   channelGroup: ConfigGroup,
   setting: PolicySwitch,
 ): boolean | undefined {
-  const policy = channelGroup.groups
-    .get('Orderer')
-    ?.policies.get(switchPolicyNames[setting])?.policy;
+  const policy = findOrdererPolicy(channelGroup, switchPolicyNames[setting]);
   return [true, false].find((isOn) => {
     const { type, value } = switchPolicy(isOn);
     return policy?.type === type && equalBytes(policy.value, value);

@@ -19,10 +19,16 @@ import { applyUpdate } from './authorise.ts';
 import { checkBftConfig, checkBftOperation } from './bft.ts';
 import { hasConsenterIds, hasOrganizationEndpoints } from './capabilities.ts';
 import { accessPolicy, FabricConfig } from './config.ts';
-import { encodeConfig, equalConfigs, mapValues, parseConfig } from './config-tree.ts';
+import {
+  encodeConfig,
+  equalConfigs,
+  findOrdererPolicy,
+  mapValues,
+  parseConfig,
+} from './config-tree.ts';
 import { encodeCountersInForce } from './counters-in-force.ts';
 import { openConfigUpdate, openEnvelope, parseConfigEnvelope } from './envelopes.ts';
-import { faultModelPolicyName, findFaultModelPolicy } from './fault-model-policy.ts';
+import { faultModelPolicyName } from './fault-model-policy.ts';
 import { checkMaintenance } from './maintenance.ts';
 import { ConfigError, inContext, Message } from './message.ts';
 import type { Msp } from './msp/msp.ts';
@@ -96,7 +102,7 @@ function computeNext(crypto: Crypto, current: FabricConfig, updateEnvelope: Uint
 function checkFaultModel(current: FabricConfig, next: FabricConfig): void {
   if (next.faultModelError !== undefined) throw new ConfigError(next.faultModelError);
   const { name } = current.faultModel;
-  if (name === 'byzantine' || findFaultModelPolicy(next.channelGroup) !== undefined) return;
+  if (name === 'byzantine' || findOrdererPolicy(next.channelGroup, faultModelPolicyName)) return;
   const drop = `the update removes the policy ${faultModelPolicyName}, which states the fault model ${name}`;
   throw new ConfigError(`${drop}: keep it, or change its rule to "ANY byzantine"`);
 }

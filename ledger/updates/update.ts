@@ -270,13 +270,9 @@ function withRestart(currentConfig: ChannelConfig, id: number, nonce: Uint8Array
   return { ...currentConfig, sequence: currentConfig.sequence + 1, consenters };
 }
 
-export type ConfigChange = {
-  readonly consenters?: readonly ConsenterEntry[];
-  readonly writers?: readonly Uint8Array[];
-  readonly administrators?: readonly Uint8Array[];
-  readonly spares?: NextConfig['spares'];
-  readonly settings?: Partial<ChannelSettings>;
-};
+export type ConfigChange = Partial<
+  Pick<ConfigContent, 'consenters' | 'writers' | 'administrators' | 'spares'>
+> & { readonly settings?: Partial<ChannelSettings> };
 
 type RequestOptions = Omit<EnvelopeOptions, 'channel'>;
 

@@ -36,7 +36,9 @@ const cacheLimits = { entriesMax: 64, keyBytesMax: 256 };
 
 export class Member {
   readonly mspId: string;
+  /** In DER, with a low s in its signature. */
   readonly certificate: Uint8Array;
+  /** Verifies signatures of this identity, by the rules of its organisation. */
   readonly key: VerificationKey;
   readonly notAfterMs: number;
   readonly #organization: Organization;
@@ -61,11 +63,13 @@ export class Member {
     this.#sanitized = sanitized;
   }
 
+  /** Undefined if the certificate is valid in its organisation, else the reason. Cached. */
   validate(): string | undefined {
     if (this.#error === null) this.#error = this.#validate();
     return this.#error;
   }
 
+  /** True if the identity is what the msp.MSPPrincipal requires. Cached. */
   satisfies(principal: Uint8Array): boolean {
     return this.#principals.get(principal);
   }

@@ -4,14 +4,14 @@
  */
 
 import { ByteCache } from '../../byte-cache.ts';
-import type { Crypto, VerificationKey } from '../../crypto-interface.ts';
+import type { Crypto } from '../../crypto-interface.ts';
 import { getBytes } from '../../protobuf.ts';
 import { proto } from '../../protobuf-fields.ts';
 import { layouts } from '../../protobuf-layouts.ts';
 import { readMessage } from '../../protobuf-messages.ts';
 import { decodeUtf8 } from '../x509/text.ts';
 import { FabricMsp } from './fabric-msp.ts';
-import type { MspRules } from './member.ts';
+import type { Member, MspRules } from './member.ts';
 import { isWellFormed } from './msp-config.ts';
 
 /** One signature over one message, as Fabric's policies take it. */
@@ -22,18 +22,10 @@ export type SignedData = {
   readonly signature: Uint8Array;
 };
 
-export type Identity = {
-  readonly mspId: string;
-  /** The certificate in DER, with a low s in its signature. */
-  readonly certificate: Uint8Array;
-  /** Verifies signatures of this identity, by the rules of its organisation. */
-  readonly key: VerificationKey;
-  readonly notAfterMs: number;
-  /** Undefined if the certificate is valid in its organisation, else the reason. Cached. */
-  validate(): string | undefined;
-  /** True if the identity is what the msp.MSPPrincipal requires. Cached. */
-  satisfies(principal: Uint8Array): boolean;
-};
+export type Identity = Pick<
+  Member,
+  'mspId' | 'certificate' | 'key' | 'notAfterMs' | 'validate' | 'satisfies'
+>;
 
 /** The rules of an MSP, named after the capability that a channel needs for them. */
 export type MspLevel = 'v1.0' | 'v1.1' | 'v1.3' | 'v1.4.3' | 'v3.0';

@@ -14,7 +14,7 @@ function readAttribute(set: DerReader): NameAttribute | undefined {
   const attribute = set.enter();
   const type = attribute?.readObjectIdentifier();
   const tag = attribute?.tag;
-  const content = tag === undefined ? undefined : attribute?.read(tag);
+  const content = attribute?.read();
   const value = content && decodeText(tag, content);
   return type === undefined || value === undefined ? undefined : { type, value };
 }

@@ -62,7 +62,7 @@ function readSubtrees(list: DerReader, tag: number): Subtrees | string {
 /** Returns the reason if the constraint is malformed, or false if it is of another kind. */
 function readSubtree(item: DerReader | undefined, into: Subtrees): string | boolean {
   const tag = item?.tag;
-  const value = tag === undefined ? undefined : item?.read(tag);
+  const value = item?.read();
   if (value === undefined) return malformed;
   if (tag === contextTag(7)) {
     if (value.length !== 8 && value.length !== 32)

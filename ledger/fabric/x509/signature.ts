@@ -69,11 +69,10 @@ export function signatureError(
   key: SubjectKey,
   { signatureAlgorithm: algorithm, signedPart, signature }: Signed,
 ): string | undefined {
-  const { algorithm: keyAlgorithm } = key;
   if (
     algorithm.kind === 'unsupported' ||
-    keyAlgorithm === 'unsupported' ||
-    keyAlgorithm === 'invalid'
+    key.algorithm === 'unsupported' ||
+    key.algorithm === 'invalid'
   )
     return 'x509: cannot verify signature: algorithm unimplemented';
   if (key.algorithm === 'rsa') {

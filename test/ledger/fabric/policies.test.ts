@@ -2,7 +2,7 @@ import t from 'tap';
 import { serializedIdentity } from '../../../ledger/envelope.ts';
 import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import type { Identity, MspManager } from '../../../ledger/fabric/msp/msp.ts';
-import { SignaturePolicy } from '../../../ledger/fabric/signature-policy.ts';
+import { readSignaturePolicy } from '../../../ledger/fabric/signature-policy.ts';
 import { concat, toUtf8 } from '../../../ledger/protobuf.ts';
 import { principals } from '../../support/fabric/msp-config.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
@@ -174,7 +174,7 @@ t.test('policies: random rules have the verdict of the greedy assignment', async
     );
     const { value } = signaturePolicy(encodeRule(root), ...[0, 1, 2, 3].map(principal));
     const verdict =
-      new SignaturePolicy(noMsps, value).evaluate({ identities: fakeIdentities(table) }) ===
+      readSignaturePolicy(noMsps, value).evaluate({ identities: fakeIdentities(table) }) ===
       undefined;
     if (verdict) satisfied++;
     if (verdict !== expected(root, table, [])) t.fail(`seed ${seed}`);
@@ -190,7 +190,7 @@ t.test('policies: an assignment is never revised', async (t) => {
   ];
   const verdict = (rule: Rule) => {
     const { value } = signaturePolicy(encodeRule(rule), principal(0), principal(1));
-    return new SignaturePolicy(noMsps, value).evaluate({ identities: fakeIdentities(table) });
+    return readSignaturePolicy(noMsps, value).evaluate({ identities: fakeIdentities(table) });
   };
   t.equal(verdict({ count: 2, rules: [0, 1] }), 'signature set did not satisfy policy');
   t.equal(verdict({ count: 2, rules: [1, 0] }), undefined);
@@ -227,7 +227,7 @@ t.test('policies: thousands of certificates cost one check for each signature', 
     nOutOf(500, ...varints),
     ...certificates.map((_, index) => principals.identity(identity(index))),
   );
-  const policyOfAll = new SignaturePolicy(msps, value);
+  const policyOfAll = readSignaturePolicy(msps, value);
   t.equal(policyOfAll.evaluate({ identities }), undefined);
   t.equal(checks, 500);
   t.match(policyOfAll.evaluate({ identities: identities.slice(1) }), /did not satisfy/);
@@ -236,9 +236,9 @@ t.test('policies: thousands of certificates cost one check for each signature', 
 t.test('policies: too many rules or levels are refused', async (t) => {
   const many = Array.from({ length: 10_001 }, () => signedBy(0));
   const { value } = signaturePolicy(nOutOf(1, ...many), principal(0));
-  t.throws(() => new SignaturePolicy(noMsps, value), /at most 10000 rules/);
+  t.throws(() => readSignaturePolicy(noMsps, value), /at most 10000 rules/);
   let deep = signedBy(0);
   for (let level = 0; level < 1_000; level++) deep = nOutOf(1, deep);
   const nested = signaturePolicy(deep, principal(0));
-  t.throws(() => new SignaturePolicy(noMsps, nested.value), /32 levels/);
+  t.throws(() => readSignaturePolicy(noMsps, nested.value), /32 levels/);
 });
