@@ -8,6 +8,8 @@
  * begins the log. Nobody can guess that payload from checkpoints, tiles and policies. So those who have only these,
  * such as the readers of a public witness, cannot send that witness a false checkpoint.
  */
+
+import { oncePerObject } from '../base/per-object.ts';
 import { toHex } from '../base/text.ts';
 import type { ChannelConfig } from '../ledger/config/config.ts';
 import type { Consenter } from '../ledger/config/membership.ts';
@@ -57,11 +59,10 @@ export function identifyLog(configs: readonly ChannelConfig[]): LogIdentity | un
 }
 
 /** By seed. A derivation takes milliseconds, and a client formats the policy for each proof. */
-const sharedPublicKeys = new WeakMap<Uint8Array, Uint8Array>();
+const sharedPublicKeyOf = oncePerObject(publicKeyOfSeed);
 
 export function sharedKey(sha256: Sha256, { origin, seed }: LogIdentity): NoteKey {
-  if (!sharedPublicKeys.has(seed)) sharedPublicKeys.set(seed, publicKeyOfSeed(seed));
-  return noteKey(sha256, origin, 'log', sharedPublicKeys.get(seed)!);
+  return noteKey(sha256, origin, 'log', sharedPublicKeyOf(seed));
 }
 
 /** Adds the signature of the shared key to a checkpoint of this log that lacks it. Verifies nothing. */

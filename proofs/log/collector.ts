@@ -45,35 +45,32 @@ const staleSeconds = 60;
 /** After so many attempts, a stale cosignature or checkpoint is served rather than none. */
 const freshAttemptsMax = 5;
 
-export class Collector {
-  readonly #parts: EpochParts;
-  readonly #witness: Witness;
-  readonly #reportedDissenters = new Set<number>();
-  #sharedSigner: Signer | undefined;
-  #newest: SignedCheckpoint | undefined;
-  #renewAtMs = 0;
-  #round: Round | undefined;
-  #attempt: Promise<Refusal | undefined> | undefined;
-  #onComplete: (() => void) | undefined;
+export type Collector = ReturnType<typeof createCollector>;
 
-  constructor(parts: EpochParts, witness: Witness) {
-    this.#parts = parts;
-    this.#witness = witness;
-  }
+export function createCollector(
+  { keeper, membership, services, waits }: EpochParts,
+  witness: Witness,
+) {
+  const reportedDissenters = new Set<number>();
+  let sharedSigner: Signer | undefined;
+  let newest: SignedCheckpoint | undefined;
+  let renewAtMs = 0;
+  let round: Round | undefined;
+  let attempt: Promise<Refusal | undefined> | undefined;
+  let onComplete: (() => void) | undefined;
 
   /** A checkpoint of at least this height, which the ledger has. If it has none yet, it asks the others once, and waits up to `repeatMs`. */
-  async collect(height: number): Promise<SignedCheckpoint | Refusal> {
-    if (this.#newest !== undefined && this.#newest.height >= height) await this.#renew();
-    while (this.#newest === undefined || this.#newest.height < height) {
-      const refusal = await this.#joinAttempt();
+  async function collect(height: number): Promise<SignedCheckpoint | Refusal> {
+    if (newest !== undefined && newest.height >= height) await renew();
+    while (newest === undefined || newest.height < height) {
+      const refusal = await joinAttempt();
       if (refusal !== undefined) return refusal;
     }
-    return this.#newest;
+    return newest;
   }
 
-  onCosignature(peer: number, cosignature: Cosignature): void {
-    const { membership, services } = this.#parts;
-    const [round, { height, signature }] = [this.#round, cosignature];
+  function onCosignature(peer: number, cosignature: Cosignature): void {
+    const { height, signature } = cosignature;
     if (round?.own.height !== height || round.signatures.has(peer) || round.dissenters.has(peer))
       return;
     const { own } = round;
@@ -83,39 +80,38 @@ export class Collector {
     const { id, key } = membership.config.consenters[peer]!;
     if (key.verify(cosignedBytes(own.text, BigInt(seconds)), signature)) {
       round.signatures.set(peer, { seconds, signature });
-      if (this.#isComplete(round)) this.#onComplete?.();
+      if (isComplete(round)) onComplete?.();
       return;
     }
     round.dissenters.add(peer);
-    if (this.#reportedDissenters.has(peer)) return;
-    this.#reportedDissenters.add(peer);
+    if (reportedDissenters.has(peer)) return;
+    reportedDissenters.add(peer);
     const why = `it is faulty, or has other blocks below ${height}`;
     services.log({ level: 'warn', message: 'invalid cosignature received', orderer: id, why });
   }
 
   /** Without a quorum, the checkpoint stays as it is, and no reader waits for a while. */
-  async #renew(): Promise<void> {
-    const { timers } = this.#parts.services;
-    if (timers.nowMs() < this.#renewAtMs) return;
+  async function renew(): Promise<void> {
+    const { timers } = services;
+    if (timers.nowMs() < renewAtMs) return;
     for (let count = 0; count < freshAttemptsMax; count++)
-      if ((await this.#joinAttempt()) === undefined) return;
-    this.#renewAtMs = timers.nowMs() + roundMs;
+      if ((await joinAttempt()) === undefined) return;
+    renewAtMs = timers.nowMs() + roundMs;
   }
 
-  #joinAttempt(): Promise<Refusal | undefined> {
-    this.#attempt ??= this.#ask().finally(() => {
-      this.#attempt = undefined;
+  function joinAttempt(): Promise<Refusal | undefined> {
+    attempt ??= ask().finally(() => {
+      attempt = undefined;
     });
-    return this.#attempt;
+    return attempt;
   }
 
   /** Undefined if the round is complete. */
-  async #ask(): Promise<Refusal | undefined> {
-    const { membership, services, waits } = this.#parts;
-    if (this.#round === undefined || services.timers.nowMs() >= this.#round.endMs) {
-      const own = await this.#witness.cosign(services.store.height, Number.POSITIVE_INFINITY);
+  async function ask(): Promise<Refusal | undefined> {
+    if (round === undefined || services.timers.nowMs() >= round.endMs) {
+      const own = await witness.cosign(services.store.height, Number.POSITIVE_INFINITY);
       if (isRefusal(own)) return unavailable(own.why);
-      this.#round = {
+      round = {
         own,
         signatures: new Map([[membership.self, own]]),
         dissenters: new Set(),
@@ -123,47 +119,46 @@ export class Collector {
         attemptCount: 0,
       };
     }
-    const round = this.#round;
-    if (!this.#isComplete(round) && !waits.isClosed) {
+
+    if (!isComplete(round) && !waits.isClosed) {
       for (const peer of membership.config.consenters.keys())
         if (!round.signatures.has(peer))
-          membership.send(peer, encodeMessage(this.#requestFor(peer, round.own)));
+          membership.send(peer, encodeMessage(requestFor(peer, round.own)));
       await waits.wait(repeatMs, (end) => {
-        this.#onComplete = end;
-        return () => (this.#onComplete = undefined);
+        onComplete = end;
+        return () => (onComplete = undefined);
       });
       round.attemptCount++;
     }
-    if (!this.#isComplete(round)) {
+    if (!isComplete(round)) {
       const { quorum } = membership.config.faultModel;
       return unavailable(
         `${round.signatures.size} orderers have cosigned the checkpoint, and ${quorum} must.`,
       );
     }
-    const signed = await this.#sign(round);
+    const signed = await sign(round);
     if (isRefusal(signed)) return signed;
-    [this.#newest, this.#round] = [signed, undefined];
-    this.#renewAtMs = services.timers.nowMs() + renewalMs;
+    [newest, round] = [signed, undefined];
+    renewAtMs = services.timers.nowMs() + renewalMs;
     return undefined;
   }
 
-  #requestFor(peer: number, { height, seconds }: OwnCheckpoint): Request {
-    return this.#parts.membership.isEarlierVersion?.(peer)
+  function requestFor(peer: number, { height, seconds }: OwnCheckpoint): Request {
+    return membership.isEarlierVersion?.(peer)
       ? { kind: 'cosignature-request', height }
       : { kind: 'timed-request', height, seconds };
   }
 
   /** A liar must not make the log look stale by answering first. So while others may still answer, only fresh cosignatures count. */
-  #isComplete({ own, signatures, dissenters, attemptCount }: Round): boolean {
-    const { n, quorum } = this.#parts.membership.config.faultModel;
+  function isComplete({ own, signatures, dissenters, attemptCount }: Round): boolean {
+    const { n, quorum } = membership.config.faultModel;
     if (attemptCount >= freshAttemptsMax || signatures.size + dissenters.size === n)
       return signatures.size >= quorum;
     const times = [...signatures.values()].map(({ seconds }) => seconds);
     return times.filter((seconds) => seconds >= own.seconds - staleSeconds).length >= quorum;
   }
 
-  async #sign({ own, signatures }: Round): Promise<SignedCheckpoint | Refusal> {
-    const { keeper, membership, services } = this.#parts;
+  async function sign({ own, signatures }: Round): Promise<SignedCheckpoint | Refusal> {
     const { consenters, faultModel } = membership.config;
     const { sha256 } = services.crypto;
     const { height, size, root, text } = own;
@@ -171,9 +166,9 @@ export class Collector {
       consenterKey(sha256, keeper.log.origin, consenters[peer]!, role);
     const ownSignature = await membership.signer.sign(toUtf8(text));
     if (ownSignature === undefined) return cannotSign;
-    this.#sharedSigner ??= signerFromPem(privateKeyPemOfSeed(keeper.log.seed));
+    sharedSigner ??= signerFromPem(privateKeyPemOfSeed(keeper.log.seed));
     const ofLog = [
-      { ...sharedKey(sha256, keeper.log), bytes: this.#sharedSigner.sign(toUtf8(text)) },
+      { ...sharedKey(sha256, keeper.log), bytes: sharedSigner.sign(toUtf8(text)) },
       // Policies of version 0.4 list the orderers' own keys instead.
       { ...keyOf(membership.self, 'log'), bytes: ownSignature },
     ];
@@ -188,4 +183,6 @@ export class Collector {
     const note = formatNote({ text, signatures: [...ofLog, ...cosignatures] });
     return { height, size, root, note };
   }
+
+  return { collect, onCosignature };
 }

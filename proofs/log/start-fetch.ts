@@ -19,26 +19,21 @@ import { type EpochParts, repeatMs } from './witness.ts';
 /** The longest pause between two searches. Each start that is installed has the tree built again. */
 const pauseMsMax = { withoutTree: 2_000, withTree: 3_600_000 } as const;
 
-export class StartFetch {
-  readonly #parts: EpochParts;
-  /** By peer: its newest answer. */
-  readonly #offers = new Map<number, Offer>();
-  #isRunning = false;
-  #endPause: (() => void) | undefined;
+export type StartFetch = ReturnType<typeof createStartFetch>;
 
-  constructor(parts: EpochParts) {
-    this.#parts = parts;
-  }
+export function createStartFetch({ keeper, membership, services, waits }: EpochParts) {
+  /** By peer: its newest answer. */
+  const offers = new Map<number, Offer>();
+  let isRunning = false;
+  let endPause: (() => void) | undefined;
 
   /** Asks while the tree can use a start. */
-  async run(): Promise<void> {
-    const { keeper, waits } = this.#parts;
-    if (keeper.needsStart) this.#endPause?.();
-    if (this.#isRunning) return;
-    this.#isRunning = true;
+  async function run(): Promise<void> {
+    if (keeper.needsStart) endPause?.();
+    if (isRunning) return;
+    isRunning = true;
     for (let attempt = 1; keeper.canUseStart(keeper.earliestStart) && !waits.isClosed; attempt++) {
-      const start =
-        (await this.#search(attempt)) ?? (keeper.hasTree ? undefined : keeper.signedStart);
+      const start = (await search(attempt)) ?? (keeper.hasTree ? undefined : keeper.signedStart);
       if (start !== undefined) await keeper.install(start);
       const { needsStart } = keeper;
       const pauseMs = Math.min(
@@ -46,29 +41,28 @@ export class StartFetch {
         pauseMsMax[needsStart ? 'withoutTree' : 'withTree'],
       );
       await waits.wait(pauseMs, (end) => {
-        this.#endPause = needsStart ? undefined : end;
-        return () => (this.#endPause = undefined);
+        endPause = needsStart ? undefined : end;
+        return () => (endPause = undefined);
       });
     }
-    this.#offers.clear();
-    this.#isRunning = false;
+    offers.clear();
+    isRunning = false;
   }
 
-  onOffer(peer: number, offer: Offer): void {
-    if (this.#isRunning) this.#offers.set(peer, offer);
+  function onOffer(peer: number, offer: Offer): void {
+    if (isRunning) offers.set(peer, offer);
   }
 
   /**
    * Asks for the start at the oldest block. A peer that has pruned more answers with a later one. Those are tried from
    * the lowest on, and one of each peer, so a false offer costs one step.
    */
-  async #search(attempt: number): Promise<TreeState | undefined> {
-    const { keeper, services } = this.#parts;
+  async function search(attempt: number): Promise<TreeState | undefined> {
     const tried = new Set<number>();
     for (let height = keeper.earliestStart; ;) {
-      const start = await this.#ask(height, attempt);
+      const start = await ask(height, attempt);
       if (start !== undefined) return start;
-      const next = this.#listUsable().find(
+      const next = listUsable().find(
         ([peer, offer]) => !tried.has(peer) && offer.start.height > height,
       );
       if (next === undefined) break;
@@ -78,12 +72,11 @@ export class StartFetch {
     // Under load, the peers may prune each block that they offer before they are asked for it.
     return keeper.hasTree || keeper.signedStart
       ? undefined
-      : this.#ask(services.store.height - 1, attempt);
+      : ask(services.store.height - 1, attempt);
   }
 
   /** Returns the earliest start that can be believed. */
-  async #ask(height: number, attempt: number): Promise<TreeState | undefined> {
-    const { keeper, membership, services, waits } = this.#parts;
+  async function ask(height: number, attempt: number): Promise<TreeState | undefined> {
     const { config, self } = membership;
     const signed = config.settings.hardened ? keeper.signedStart : undefined;
     const request = encodeMessage(
@@ -94,12 +87,12 @@ export class StartFetch {
     for (const peer of config.consenters.keys())
       if (peer !== self && !waits.isClosed) membership.send(peer, request);
     await waits.wait(Math.min(repeatMs * attempt, pauseMsMax.withoutTree));
-    const offers = this.#listUsable().map(([, offer]) => ({
+    const usable = listUsable().map(([, offer]) => ({
       ...offer,
       bytes: encodeState(offer.start),
     }));
-    for (const offer of offers) {
-      const equal = offers.filter(({ bytes }) => equalBytes(bytes, offer.bytes));
+    for (const offer of usable) {
+      const equal = usable.filter(({ bytes }) => equalBytes(bytes, offer.bytes));
       const isProven =
         signed !== undefined && (await leadsTo(services.crypto.sha256, offer, signed));
       const { start } = offer;
@@ -110,11 +103,13 @@ export class StartFetch {
   }
 
   /** The earliest first. */
-  #listUsable(): [peer: number, offer: Offer][] {
-    return [...this.#offers]
-      .filter(([, { start }]) => this.#parts.keeper.canUseStart(start.height))
+  function listUsable(): [peer: number, offer: Offer][] {
+    return [...offers]
+      .filter(([, { start }]) => keeper.canUseStart(start.height))
       .sort(([, a], [, b]) => a.start.height - b.start.height);
   }
+
+  return { run, onOffer };
 }
 
 /** The root covers every item of the edge, and no other tile is needed for it. */

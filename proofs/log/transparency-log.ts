@@ -10,15 +10,15 @@ import { isRefusal, type LogReads, type Refusal, unavailable } from '../log-read
 import { rootOfInclusion } from '../merkle.ts';
 import type { EntryProof } from '../proof.ts';
 import { bundleEntries, type Tile } from '../tiles.ts';
-import { Collector, type SignedCheckpoint } from './collector.ts';
+import { type Collector, createCollector, type SignedCheckpoint } from './collector.ts';
 import { decodeMessage } from './messages.ts';
 import type { LogServices, Membership } from './services.ts';
-import { StartFetch } from './start-fetch.ts';
+import { createStartFetch, type StartFetch } from './start-fetch.ts';
 import { DamagedTileError, TreeFiles } from './tree-files.ts';
 import { TreeKeeper } from './tree-keeper.ts';
 import { encodeState } from './tree-state.ts';
 import { Waits } from './waits.ts';
-import { Witness } from './witness.ts';
+import { createWitness, type Witness } from './witness.ts';
 
 /** The parts of a consenter in one epoch. */
 type Consenter = {
@@ -80,8 +80,8 @@ export class TransparencyLog implements LogReads {
     const keeper = this.#keeper;
     if (keeper !== undefined && membership !== undefined) {
       const parts = { keeper, membership, services, waits: new Waits(services.timers) };
-      const [witness, startFetch] = [new Witness(parts), new StartFetch(parts)];
-      const collector = new Collector(parts, witness);
+      const [witness, startFetch] = [createWitness(parts), createStartFetch(parts)];
+      const collector = createCollector(parts, witness);
       this.#consenter = { waits: parts.waits, witness, collector, startFetch };
       keeper.onStartNeeded = () => void startFetch.run();
     }

@@ -42,18 +42,11 @@ export type EpochParts = {
   readonly waits: Waits;
 };
 
-export class Witness {
-  readonly #parts: EpochParts;
-  readonly onRequest: (peer: number, request: Request) => void;
+export type Witness = ReturnType<typeof createWitness>;
 
-  constructor(parts: EpochParts) {
-    this.#parts = parts;
-    this.onRequest = parts.waits.serveEachPeer((peer, request) => this.#serve(peer, request));
-  }
-
+export function createWitness({ keeper, membership, services, waits }: EpochParts) {
   /** For a height that the ledger has reached. */
-  async cosign(height: number, secondsMax: number): Promise<OwnCheckpoint | Refusal> {
-    const { keeper, membership, services } = this.#parts;
+  async function cosign(height: number, secondsMax: number): Promise<OwnCheckpoint | Refusal> {
     const [hasNextBlock, nowMs] = [services.store.height > height, services.clock()];
     const unsigned = await keeper.read(
       hasNextBlock ? height + 1 : height,
@@ -76,27 +69,26 @@ export class Witness {
     return signature === undefined ? cannotSign : { ...unsigned, signature };
   }
 
-  async #serve(peer: number, request: Request): Promise<void> {
-    const { membership, waits } = this.#parts;
-    const answer = await this.#answer(request);
+  async function serve(peer: number, request: Request): Promise<void> {
+    const answer = await findAnswer(request);
     if (answer !== undefined && !waits.isClosed) membership.send(peer, encodeMessage(answer));
     await waits.wait(pauseMs * Math.max(1, membership.config.faultModel.b));
   }
 
-  async #answer(request: Request): Promise<Message | undefined> {
+  async function findAnswer(request: Request): Promise<Message | undefined> {
     const { height } = request;
     const to = request.kind === 'proof-request' ? Math.max(height, request.to) : height;
-    if (!(await this.#waitForHeight(to))) return undefined;
+    if (!(await waitForHeight(to))) return undefined;
     if (request.kind === 'cosignature-request') {
-      const own = await this.cosign(height, 0);
+      const own = await cosign(height, 0);
       return isRefusal(own) ? undefined : { kind: 'cosignature', height, signature: own.signature };
     }
     if (request.kind === 'timed-request') {
-      const own = await this.cosign(height, request.seconds);
+      const own = await cosign(height, request.seconds);
       if (isRefusal(own)) return undefined;
       return { kind: 'timed-cosignature', height, seconds: own.seconds, signature: own.signature };
     }
-    const offer = await this.#parts.keeper.read(to, async (tree): Promise<Offer> => {
+    const offer = await keeper.read(to, async (tree): Promise<Offer> => {
       const start = await tree.startAt(Math.max(height, tree.state.firstBlock));
       if (start.height >= to) return { kind: 'start', start };
       const { path } = await tree.atSize(await tree.sizeBefore(to)).inclusion(start.size);
@@ -106,11 +98,12 @@ export class Witness {
   }
 
   /** The peer may have certified a block a moment before this orderer. */
-  async #waitForHeight(height: number): Promise<boolean> {
-    const { services, membership, waits } = this.#parts;
+  async function waitForHeight(height: number): Promise<boolean> {
     const isReached = (): boolean => services.store.height >= height;
     if (!isReached())
       await waits.wait(repeatMs, (end) => membership.onHeight(() => isReached() && end()));
     return isReached();
   }
+
+  return { cosign, onRequest: waits.serveEachPeer(serve) };
 }
