@@ -1,5 +1,3 @@
-/** Reads and merges the evidence of several orderers. */
-import { readAnchor } from '../ledger/verify/anchor.ts';
 import { type Evidence, verifyEvidence } from '../ledger/verify/evidence.ts';
 import type { Reader } from './reader.ts';
 import { parseJson, type ResponseContent, ResponseError } from './request.ts';
@@ -37,12 +35,7 @@ export async function readEvidence(reader: Reader): Promise<Evidence[]> {
   const validPartOf = (list: Evidence[]): Evidence[] => {
     const end = trust
       ? list.findIndex(
-          (item) =>
-            !verifyEvidence(
-              trust.crypto,
-              item,
-              readAnchor(trust.crypto, trust.genesis).genesis.bytes,
-            ).ok,
+          (item) => !verifyEvidence(trust.crypto, item, reader.trustedChain.genesis.bytes).ok,
         )
       : -1;
     return end < 0 ? list : list.slice(0, end);

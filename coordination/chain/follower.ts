@@ -62,11 +62,9 @@ export class Follower {
   readonly recovery: Recovery;
   /** Number of bundles that gateways of version 0.2 have written while limits were raised. */
   outdatedBundles = 0;
-  readonly #log: Log;
-  readonly #onRestart: (restart: OperatorRestart) => void;
-  readonly #credentials: Credentials;
+  readonly #options: FollowerOptions;
   readonly #creator: string;
-  readonly #restoredAt: number | undefined;
+
   /** Random bytes, then the number of the envelope. */
   readonly #nonce = randomBytes(24);
   #envelopeCount = 0;
@@ -77,18 +75,9 @@ export class Follower {
   private constructor(options: FollowerOptions, snapshots: Snapshots, appliedChain: AppliedChain) {
     this.appliedChain = appliedChain;
     this.snapshots = snapshots;
-    this.#log = options.log;
-    this.#onRestart =
-      options.onRestart ??
-      ((restart) =>
-        this.#log({
-          level: 'warn',
-          message: 'tree rests on a chain restart',
-          why: describeRestart(restart),
-        }));
-    this.#credentials = options.credentials;
+    this.#options = options;
     this.#creator = toBlob(options.credentials.creator);
-    this.#restoredAt = options.restoredAt;
+
     this.reader = new ChainReader(options);
     const bytesMax = (): number => this.#operationBytesMax();
     const height = (): number => appliedChain.head.height;
@@ -142,19 +131,28 @@ export class Follower {
   #logImportObstacle(): void {
     const why = this.#importObstacle;
     if (why !== undefined && why !== this.#loggedObstacle)
-      this.#log({ level: 'error', message: 'tree not served', why });
+      this.#options.log({ level: 'error', message: 'tree not served', why });
     this.#loggedObstacle = why;
   }
 
   #reportRestarts(blockMin: number): void {
+    const {
+      log,
+      onRestart = (restart) =>
+        log({
+          level: 'warn',
+          message: 'tree rests on a chain restart',
+          why: describeRestart(restart),
+        }),
+    } = this.#options;
     for (const restart of this.appliedChain.head.config.restarts ?? [])
       if (restart.block >= blockMin && restart.block > this.recovery.anchor.config.block)
-        this.#onRestart(restart);
+        onRestart(restart);
   }
 
   #append(block: Uint8Array): Refusal | undefined {
     const { appliedChain } = this;
-    const audited = auditNextBlock(this.#credentials.crypto, appliedChain.head, block);
+    const audited = auditNextBlock(this.#options.credentials.crypto, appliedChain.head, block);
     if (typeof audited === 'string')
       return appliedChain.isOfOtherChain(block)
         ? {
@@ -166,7 +164,7 @@ export class Follower {
     if (refusal !== undefined) return refusal;
     const content = appliedChain.appendVerified(block, audited, this.#onEvent);
     if (content.number === audited.head.config.block) this.#reportRestarts(content.number);
-    if (content.number === this.#restoredAt) this.#endRestoredSessions();
+    if (content.number === this.#options.restoredAt) this.#endRestoredSessions();
     this.publisher.onBlock(content);
     this.sequencer.onBlockEnd();
     this.#listener?.onBlockEnd();
@@ -195,7 +193,12 @@ export class Follower {
     if (now - this.#outdatedLoggedAtMs < outdatedLogIntervalMs) return;
     this.#outdatedLoggedAtMs = now;
     const why = 'it does not know the raised limits, and may serve a wrong tree. Upgrade it';
-    this.#log({ level: 'error', message: 'a gateway of version 0.2 is running', gateway, why });
+    this.#options.log({
+      level: 'error',
+      message: 'a gateway of version 0.2 is running',
+      gateway,
+      why,
+    });
   }
 
   readonly #onEvent = (event: BundleVerdict | Result): void => {
@@ -206,12 +209,13 @@ export class Follower {
 
   #operationBytesMax(): number {
     const { settings, channel } = this.appliedChain.head.config;
-    const overhead = envelopeOverheadBytes + this.#credentials.creator.length + channel.length;
+    const overhead =
+      envelopeOverheadBytes + this.#options.credentials.creator.length + channel.length;
     return Math.max(operationBytesMin, settings.envelopeBytesMax - overhead - bundleHeaderBytes);
   }
 
   #sign(data: Uint8Array): Uint8Array {
-    const { signer, creator } = this.#credentials;
+    const { signer, creator } = this.#options.credentials;
     this.#nonce.writeUIntBE(++this.#envelopeCount, 18, 6);
     return signedEnvelope(signer, {
       type: headerTypes.message,

@@ -7,7 +7,7 @@ import { readBlockContent } from '../state/apply.ts';
 import { AppliedChain } from './applied-chain.ts';
 import { ChainReader, type ChainSources, type CurrentChain } from './current-chain.ts';
 import { type FetchOptions, fetchSnapshot } from './fetch-snapshot.ts';
-import { escapeControls } from './log.ts';
+import { describeError } from './log.ts';
 import { OperatorError } from './operator-error.ts';
 import { readSnapshot, storeSnapshot } from './snapshot-file.ts';
 import { saveSnapshot, snapshotName } from './snapshots.ts';
@@ -58,7 +58,7 @@ export async function installSnapshot(
   const { head } = appliedChain;
   const unconfirmed = (why: unknown): never => {
     throw new OperatorError(
-      `the orderers do not confirm that the snapshot belongs before block ${head.height} (${describe(why)})`,
+      `the orderers do not confirm that the snapshot belongs before block ${head.height} (${describeError(why)})`,
     );
   };
   const chain = await new ChainReader(options).open().catch(unconfirmed);
@@ -110,10 +110,8 @@ export async function installEmptyTree(options: InstallOptions): Promise<Install
 }
 
 function explain(error: unknown): never {
-  throw new OperatorError(describe(error));
+  throw new OperatorError(describeError(error));
 }
-
-const describe = (error: unknown): string => escapeControls(messageOf(error).slice(0, 400));
 
 /** An orderer's word that it has kept the blocks is not enough: a liar could then forbid `--accept-loss`. */
 async function isTooOld(chain: CurrentChain, height: number): Promise<boolean> {

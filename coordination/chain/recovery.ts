@@ -8,7 +8,6 @@
  *   on meanwhile, because another orderer may have all blocks. The snapshot is used if it is still ahead.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { messageOf } from '../../base/attempt.ts';
 import { growingTimeout } from '../../base/signals.ts';
 import { witnessesAmong } from '../../client/light/witnesses.ts';
 import { parseBlock } from '../../ledger/block.ts';
@@ -27,7 +26,7 @@ import type { ChainHead } from '../../ledger/verify/audit.ts';
 import type { AppliedChain } from './applied-chain.ts';
 import type { ChainReader, ChainSources, CurrentChain } from './current-chain.ts';
 import { fetchSnapshot } from './fetch-snapshot.ts';
-import { escapeControls, type Log } from './log.ts';
+import { describeError, type Log } from './log.ts';
 import type { OrdererSelector, Refusal } from './orderer-selector.ts';
 import { lastStopName, type Snapshots, saveSnapshot } from './snapshots.ts';
 
@@ -185,7 +184,7 @@ export class Recovery {
         const what = this.#isAbandoned
           ? 'The snapshots that have them cannot be set aside'
           : 'no snapshot could be fetched from them';
-        this.#failure = `${what} (${escapeControls(messageOf(error).slice(0, 400))})`;
+        this.#failure = `${what} (${describeError(error)})`;
       });
       if (signal.aborted) return;
       if (reopening) return this.#onPrepared({ ...reopening, witnessed: this.#witnessed });

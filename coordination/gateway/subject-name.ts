@@ -63,7 +63,7 @@ function readAttribute(part: DerReader, decode: Decode): string | undefined {
   const value = attribute?.readElement();
   if (type === undefined || value === undefined) return undefined;
   const keyword = keywords[type];
-  const content = Buffer.from(new DerReader(value).read(value[0]!)!);
+  const content = Buffer.from(new DerReader(value).read()!);
   const text = keyword === undefined ? undefined : decode(value[0]!, content);
   const written = text === undefined ? `#${Buffer.from(value).toString('hex')}` : escapeText(text);
   return `${keyword ?? type}=${written}`;
