@@ -2,8 +2,8 @@
 import { readContent } from '../api/formats/envelope-content.ts';
 import { checkJsonText } from '../api/formats/json-text.ts';
 import type { BlockJson, ListedTransactionJson, PlaceJson } from '../api/formats/json-types.ts';
-import { attempt } from '../base/attempt.ts';
 import { toBase64 } from '../base/text.ts';
+import { decodeUtf8 } from '../ledger/protobuf.ts';
 import { isBlockNumber } from './arguments.ts';
 import type { ProvedBlock } from './current-chain.ts';
 import { parseExactJson } from './exact-json.ts';
@@ -48,8 +48,7 @@ export function describeTransaction(
 /** Has the result that a correct orderer gives. */
 function decodeData(bytes: Uint8Array, form: Decoding) {
   if (form === 'base64') return { data: toBase64(bytes) };
-  const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-  const text = attempt(() => decoder.decode(bytes));
+  const text = decodeUtf8(bytes);
   if (text === undefined) return { dataError: 'The data is not UTF-8.' };
   if (form === 'text') return { data: text };
   const checked = checkJsonText(text);

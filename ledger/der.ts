@@ -186,3 +186,14 @@ export function encodeElement(tag: number, ...parts: readonly Uint8Array[]): Uin
   const header = length < 0x80 ? [length] : [0x80 + lengthBytes.length, ...lengthBytes];
   return concat([Uint8Array.of(tag, ...header), content]);
 }
+
+/** One character for each byte. `TextDecoder` would decode 0x80 to 0x9f as Windows-1252. */
+export function decodeLatin1(bytes: Uint8Array): string {
+  let text = '';
+  for (const byte of bytes) text += String.fromCharCode(byte);
+  return text;
+}
+
+export function isAscii(bytes: Uint8Array): boolean {
+  return bytes.every((byte) => byte < 0x80);
+}

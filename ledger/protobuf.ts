@@ -3,11 +3,13 @@
  * default values omitted. `FieldReader` reads the fields of a message without copying. It never
  * throws: malformed input ends the message, and `isFinished` is then false.
  */
+import { attempt } from '../base/attempt.ts';
 
 export const wireTypes = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
 
 const utf8Encoder = new TextEncoder();
 const utf8Decoder = new TextDecoder();
+const strictUtf8Decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /**
  * Reads the varint at `cursor.at` and advances the cursor past it. Returns −1 if there is none, if
@@ -364,6 +366,11 @@ export function toUtf8(text: string): Uint8Array {
  */
 export function fromUtf8(bytes: Uint8Array): string {
   return utf8Decoder.decode(bytes);
+}
+
+/** Undefined if the bytes are not valid UTF-8. */
+export function decodeUtf8(bytes: Uint8Array): string | undefined {
+  return attempt(() => strictUtf8Decoder.decode(bytes));
 }
 
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {

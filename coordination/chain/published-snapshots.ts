@@ -11,8 +11,14 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import type { ChainHead } from '../../ledger/verify/audit.ts';
 import type { BlockContent } from '../state/apply.ts';
 import { isSnapshotStart } from '../state/operations.ts';
-import { type SnapshotDigests, SnapshotHash } from './snapshot-digests.ts';
-import { isListedGateway, isSnapshotSignature, magicBytes, magicPattern } from './snapshot-file.ts';
+import {
+  isListedGateway,
+  isSnapshotSignature,
+  magicBytes,
+  magicPattern,
+  type SnapshotDigests,
+  SnapshotHash,
+} from './snapshot-file.ts';
 
 /** Identifies a snapshot in the chain. `creator`: as a blob. `height`: the first block that it lacks. */
 export type SnapshotSource = {
@@ -22,7 +28,7 @@ export type SnapshotSource = {
 };
 
 export type PublishedSnapshot = SnapshotSource & {
-  /** The one that gateways compare (`snapshot-digests.ts`). */
+  /** The one that gateways compare (`SnapshotDigests`). */
   readonly digest: string;
   /** Of the chain, at the height of the snapshot. */
   readonly head: ChainHead;

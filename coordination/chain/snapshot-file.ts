@@ -7,9 +7,11 @@
  * they cannot use it.
  *
  * The first chunk has the hash of block 0, the height, the hash of the newest block, and all config
- * blocks. The others are those of `state/snapshot.ts`. `snapshot-digests.ts` says what is signed, and
+ * blocks. The others are those of `state/snapshot.ts`. `SnapshotDigests` says what is signed, and
  * what gateways compare.
  */
+
+import { createHash } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -26,7 +28,53 @@ import { areDefaultLimits } from '../state/limits.ts';
 import { addNodes, decodeState, encodeState } from '../state/snapshot.ts';
 import type { State } from '../state/state.ts';
 import { AppliedChain, type ChainPosition } from './applied-chain.ts';
-import { type SnapshotDigests, SnapshotHash } from './snapshot-digests.ts';
+
+/**
+ * Both in hex. Each orderer puts other signatures into the certificate of a config block, so the files of two correct
+ * gateways differ, although they have the same tree.
+ */
+export type SnapshotDigests = {
+  /** SHA-256 of all chunks with their lengths. The writer signs it. Gateways up to version 0.4 show this one. */
+  readonly signedDigest: string;
+  /**
+   * The same with an empty list of config blocks, so it is equal at all correct gateways. The hash of the
+   * newest block still determines the configs.
+   */
+  readonly digest: string;
+};
+
+/** The start of the first chunk: its length, the hash of block 0, the height, and the hash of the newest block. */
+const positionBytes = 4 + (4 + 32) + 8 + (4 + 32);
+
+export class SnapshotHash {
+  /** The first bytes that were added. */
+  readonly position = Buffer.alloc(positionBytes);
+  readonly #signed = createHash('sha256');
+  readonly #compared = createHash('sha256');
+  #length = 0;
+
+  /** Takes the chunks with their lengths, divided at any places. */
+  add(bytes: Uint8Array): void {
+    const start = this.#length;
+    this.#length += bytes.length;
+    this.#signed.update(bytes);
+    if (start < positionBytes) {
+      this.position.set(bytes.subarray(0, positionBytes - start), start);
+      if (this.#length < positionBytes) return;
+      const withoutConfigs = new JuteWriter().raw(this.position.subarray(4)).int(0).finish();
+      this.#compared.update(new JuteWriter().buffer(withoutConfigs).finish());
+    }
+    const firstChunkEnd = Math.max(positionBytes, 4 + this.position.readUInt32BE());
+    this.#compared.update(bytes.subarray(Math.max(0, firstChunkEnd - start)));
+  }
+
+  get digests(): SnapshotDigests {
+    return {
+      signedDigest: this.#signed.copy().digest('hex'),
+      digest: this.#compared.copy().digest('hex'),
+    };
+  }
+}
 
 /** What a gateway trusts, and how it signs. */
 export type Credentials = {

@@ -5,7 +5,7 @@ import { type AclEntry, codes, opcodes, readAcl, type Stat } from '../wire/proto
 import * as recipes from './recipes.ts';
 import * as requests from './requests.ts';
 import type { ClientSession } from './session.ts';
-import { Subscriptions } from './subscriptions.ts';
+import { Subscriptions, watch } from './subscriptions.ts';
 import {
   CoordinationError,
   type CoordinationOptions,
@@ -23,7 +23,6 @@ import {
   type WaitOptions,
   type WatchOptions,
 } from './types.ts';
-import { watch } from './watch.ts';
 
 /**
  * A session with the coordination service. Requests take effect in the order of the calls. While the

@@ -2,15 +2,7 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
-import {
-  computeProofs,
-  createNonce,
-  firstNonceCount,
-  parseDirectives,
-  toLatin1IfPossible,
-  toUtf8Blob,
-  zookeeperService,
-} from '../sasl/digest-md5.ts';
+import { logIn, type SaslLogin } from '../sasl/digest-md5.ts';
 import { FrameReader } from '../wire/frame-reader.ts';
 import {
   type ConnectRequest,
@@ -143,30 +135,4 @@ export class Link {
     this.#isClosed = true;
     this.#socket.destroy();
   }
-}
-
-/** Yields each token that is to be sent, and takes the reply. Returns why the gateway's tokens are wrong. */
-type SaslLogin = Generator<Buffer, string | undefined, Buffer>;
-
-const quote = (text: string): string => `"${text.replace(/["\\]/g, '\\$&')}"`;
-
-/** The client's side of DIGEST-MD5. It precedes all other requests of a connection. */
-export function* logIn({ user, password }: NonNullable<CoordinationOptions['sasl']>): SaslLogin {
-  const nonce = parseDirectives(yield Buffer.alloc(0))?.get('nonce');
-  if (nonce === undefined) return 'the challenge is not one of DIGEST-MD5';
-  const cnonce = createNonce();
-  const proofs = computeProofs({
-    ...zookeeperService,
-    user: toLatin1IfPossible(user),
-    password: toLatin1IfPossible(password),
-    nonce,
-    cnonce,
-  });
-  const response = [
-    `charset=utf-8,username=${quote(toUtf8Blob(user))},realm=${quote(zookeeperService.realm)}`,
-    `nonce=${quote(nonce)},nc=${firstNonceCount},cnonce=${quote(cnonce)}`,
-    `digest-uri=${quote(zookeeperService.uri)},response=${proofs.client},qop=auth`,
-  ];
-  const proof = parseDirectives(yield Buffer.from(response.join(), 'latin1'))?.get('rspauth');
-  return proof === proofs.server ? undefined : 'the gateway does not know the password of SASL';
 }

@@ -6,9 +6,8 @@
 import { setMaxListeners } from 'node:events';
 import { JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import { type ConnectResponse, passwordBytes } from '../wire/handshake.ts';
-import { codes, opcodes, xids } from '../wire/protocol.ts';
+import { codes, frameBytesMax, opcodes, xids } from '../wire/protocol.ts';
 import { type Address, Link, parseGatewayAddress } from './link.ts';
-import { isLarge, limitQuery, sizeError } from './request-limit.ts';
 import { CoordinationError, type CoordinationOptions } from './types.ts';
 
 export type RequestContent = {
@@ -278,4 +277,31 @@ function errorAtEnd({ number, sentAtMs, path }: Request, reason: unknown): unkno
   const detail = `${reason.message}, and the write may have taken effect`;
   const error = new CoordinationError(codes.connectionLoss, path, detail);
   return Object.assign(error, { code: reason.code, outcome: 'unknown' });
+}
+
+/** Frame header, and the fields of `once`. */
+const overheadBytes = 28;
+
+/**
+ * Operators can raise the limit of the service, and a gateway closes the connection at a request above it. The client
+ * would send that request again for ever, so it asks for the limit before each request that exceeds the default.
+ */
+const isLarge = ({ body }: RequestContent): boolean => body.length + overheadBytes > frameBytesMax;
+
+const limitQuery = { opcode: opcodes.getRequestLimit, body: new JuteWriter(0) } as const;
+
+/** `reply`: to `limitQuery`; undefined if the gateway does not know that request. */
+function sizeError(
+  { path, body }: RequestContent,
+  reply: JuteReader | undefined,
+): CoordinationError | undefined {
+  const bytesMax = reply?.int() ?? frameBytesMax;
+  if (body.length + overheadBytes <= bytesMax) return undefined;
+  const size = `${Number((bytesMax / 2 ** 20).toFixed(2))} MiB`;
+  const remedy = '`verbatim coordination limits --request-bytes` raises the limit';
+  return new CoordinationError(
+    codes.badArguments,
+    path,
+    `a request has at most ${size}; ${remedy}`,
+  );
 }

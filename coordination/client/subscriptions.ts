@@ -2,11 +2,14 @@
  * Lets the client wait for changes. It uses lasting watches, and only to wake up: what has changed is
  * read afterwards, so that an event that is lost with a connection does no harm.
  */
-import { JuteWriter } from '../../ledger/coordination/jute.ts';
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type JuteReader, JuteWriter } from '../../ledger/coordination/jute.ts';
 import { parentOf } from '../wire/paths.ts';
-import { opcodes, watcherTypes, watchModes } from '../wire/protocol.ts';
+import { eventTypes, opcodes, watcherTypes, watchModes } from '../wire/protocol.ts';
+import { beginWithPath } from './requests.ts';
 import { ClientSession, type RequestContent } from './session.ts';
-import type { CoordinationOptions } from './types.ts';
+import { type CoordinationOptions, ignoring, type NodeChange, type WatchOptions } from './types.ts';
 
 type Mode = keyof typeof watchModes;
 
@@ -113,5 +116,57 @@ export async function abortable<T>(
     });
   } finally {
     signal.removeEventListener('abort', onAbort);
+  }
+}
+
+/** The gateway applies old blocks for few clients at a time. */
+const throttledPauseMs = 250;
+
+const typeNames: Readonly<Record<number, NodeChange['type']>> = {
+  [eventTypes.created]: 'created',
+  [eventTypes.data]: 'changed',
+  [eventTypes.deleted]: 'deleted',
+};
+
+function readChange(reply: JuteReader): NodeChange {
+  return {
+    zxid: reply.long(),
+    index: reply.int(),
+    type: typeNames[reply.int()]!,
+    path: reply.text(),
+    version: reply.int(),
+    data: new Uint8Array(reply.buffer()),
+    previousData: new Uint8Array(reply.buffer()),
+  };
+}
+
+/** Follows the changes of a node or a subtree: each once, in order, from any point of the past. */
+export async function* watch(
+  subscriptions: Subscriptions,
+  path: string,
+  { recursive = false, from = 0, after, signal }: WatchOptions,
+): AsyncGenerator<NodeChange, void, void> {
+  const { session } = subscriptions;
+  beginWithPath(path);
+  let next = after ? { zxid: after.zxid, index: after.index + 1 } : { zxid: from, index: 0 };
+  if (!Number.isSafeInteger(next.zxid + next.index))
+    throw new TypeError('a watch begins at a whole number');
+  for await (const _ of subscriptions.wakeUps(
+    recursive ? 'recursive' : 'persistent',
+    path,
+    signal,
+  )) {
+    for (let isNewest = false; !isNewest;) {
+      const body = beginWithPath(path).bool(recursive).long(next.zxid).int(next.index);
+      const request = session.request({ opcode: opcodes.getChanges, path, body });
+      const reply = await abortable(request.catch(ignoring('throttled')), signal);
+      if (reply === undefined) {
+        await abortable(sleep(throttledPauseMs), signal);
+        continue;
+      }
+      while (reply.bool()) yield readChange(reply);
+      next = { zxid: reply.long(), index: reply.int() };
+      isNewest = reply.bool();
+    }
   }
 }

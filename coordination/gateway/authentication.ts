@@ -6,13 +6,17 @@
 
 import type { JuteReader } from '../../ledger/coordination/jute.ts';
 import type { Log } from '../chain/log.ts';
-import { createNonce, parseDirectives } from '../sasl/digest-md5.ts';
+import {
+  createNonce,
+  encodeChallenge,
+  parseDirectives,
+  verifyResponse,
+} from '../sasl/digest-md5.ts';
 import { superIdentity } from '../state/acl.ts';
 import { fitsSession } from '../state/sessions.ts';
 import { saslIdentities } from '../state/stored-acls.ts';
 import { type Code, codes, type Identity, opcodes } from '../wire/protocol.ts';
-import { encodeChallenge, verifyResponse } from './digest-md5.ts';
-import { readProof } from './identities.ts';
+import { digestOf } from './identities.ts';
 import type { LimitLog } from './limit-log.ts';
 import type { ServedClient } from './served-client.ts';
 
@@ -139,4 +143,24 @@ export class Authentication {
       session,
     });
   }
+}
+
+/**
+ * The identities that a request `auth` proves; undefined if it fails. `superDigest`: the digest that
+ * has all permissions.
+ */
+function readProof(
+  request: JuteReader,
+  known: readonly Identity[],
+  superDigest: string | undefined,
+): Identity[] | undefined {
+  request.int(); // unused by ZooKeeper, too
+  const [scheme, credentials] = [request.text(), request.buffer()];
+  if (!request.isValid) return undefined;
+  if (scheme !== 'digest') {
+    const proven = known.find((identity) => identity.scheme === scheme);
+    return proven && [proven];
+  }
+  const id = digestOf(credentials);
+  return id === superDigest ? [superIdentity, { scheme, id }] : [{ scheme, id }];
 }

@@ -2,8 +2,6 @@
 import { createHash } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { JuteReader } from '../../ledger/coordination/jute.ts';
-import { superIdentity } from '../state/acl.ts';
 import { toJavaAddress } from '../state/ipv6.ts';
 import { fitsSession } from '../state/sessions.ts';
 import { fromStored, toClientAcl } from '../state/stored-acls.ts';
@@ -58,24 +56,4 @@ export function shownAcl(acl: readonly AclEntry[], identities: readonly Identity
 export function digestOf(credentials: Uint8Array): string {
   const [user] = Buffer.from(credentials).toString().split(':', 1);
   return `${user}:${createHash('sha1').update(credentials).digest('base64')}`;
-}
-
-/**
- * The identities that a request `auth` proves; undefined if it fails. `superDigest`: the digest that
- * has all permissions.
- */
-export function readProof(
-  request: JuteReader,
-  known: readonly Identity[],
-  superDigest: string | undefined,
-): Identity[] | undefined {
-  request.int(); // unused by ZooKeeper, too
-  const [scheme, credentials] = [request.text(), request.buffer()];
-  if (!request.isValid) return undefined;
-  if (scheme !== 'digest') {
-    const proven = known.find((identity) => identity.scheme === scheme);
-    return proven && [proven];
-  }
-  const id = digestOf(credentials);
-  return id === superDigest ? [superIdentity, { scheme, id }] : [{ scheme, id }];
 }

@@ -1,8 +1,8 @@
 /**
- * What both sides of the SASL mechanism DIGEST-MD5 (RFC 2831) compute, as ZooKeeper uses it: it proves
+ * Both sides of the SASL mechanism DIGEST-MD5 (RFC 2831), as ZooKeeper uses it: it proves
  * a password, and does not protect the connection. Texts of a token have one character for each byte.
  */
-import { createHash, randomBytes } from 'node:crypto';
+import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 
 export type DigestService = { readonly realm: string; readonly uri: string };
 
@@ -62,4 +62,87 @@ export function computeProofs(exchange: DigestExchange): { client: string; serve
   const sign = (method: string): string =>
     md5(`${key}:${nonce}:${firstNonceCount}:${cnonce}:auth:${md5(`${method}:${uri}`)}`);
   return { client: sign('AUTHENTICATE'), server: sign('') };
+}
+
+export type DigestVerdict =
+  | { readonly kind: 'proven'; readonly user: string; readonly token: Buffer }
+  | { readonly kind: 'failed'; readonly reason: string; readonly user?: string };
+
+export const encodeChallenge = (nonce: string): Buffer =>
+  Buffer.from(
+    `realm="${zookeeperService.realm}",nonce="${nonce}",qop="auth",charset=utf-8,algorithm=md5-sess`,
+  );
+
+/** The server's side. Checks the client's answer to the challenge with this nonce. */
+export function verifyResponse(
+  token: Buffer,
+  nonce: string,
+  passwordOf: (user: string) => string | undefined,
+  service: DigestService = zookeeperService,
+): DigestVerdict {
+  const directives = parseDirectives(token);
+  const get = (name: string): string => directives?.get(name) ?? '';
+  const [name, cnonce, uri, response] = [
+    get('username'),
+    get('cnonce'),
+    get('digest-uri'),
+    get('response'),
+  ];
+  if (!name || !cnonce || !uri || !/^[\da-f]{32}$/.test(response))
+    return { kind: 'failed', reason: 'the response is not one of DIGEST-MD5' };
+  const isUtf8 = get('charset').toLowerCase() === 'utf-8';
+  const user = isUtf8 ? Buffer.from(name, 'latin1').toString() : name;
+  const fail = (reason: string): DigestVerdict => ({ kind: 'failed', reason, user });
+  if (get('nonce') !== nonce || get('nc') !== firstNonceCount)
+    return fail('the response belongs to another challenge');
+  // Otherwise a server of another service could pass our challenge on to a user with the same password.
+  if (uri.toLowerCase() !== service.uri || get('realm') !== service.realm)
+    return fail(`the response is not for ${service.uri} in the realm ${service.realm}`);
+  if ((get('qop') || 'auth') !== 'auth')
+    return fail('the client asks for a security layer of SASL, and only TLS is offered');
+  const actAs = directives?.get('authzid');
+  if (actAs && actAs !== toUtf8Blob(user)) return fail('the client asks to act as another user');
+  const password = passwordOf(user);
+  // An unknown user takes the same steps, so that the time does not show which users exist.
+  for (const encode of [toLatin1IfPossible, toUtf8Blob]) {
+    const proofs = computeProofs({
+      user: encode(user),
+      password: encode(password ?? ''),
+      realm: service.realm,
+      uri,
+      nonce,
+      cnonce,
+      authzid: actAs,
+    });
+    const isEqual = timingSafeEqual(Buffer.from(proofs.client), Buffer.from(response));
+    if (isEqual && password !== undefined)
+      return { kind: 'proven', user, token: Buffer.from(`rspauth=${proofs.server}`) };
+  }
+  return fail(password === undefined ? 'the user is unknown' : 'the password is wrong');
+}
+
+/** Yields each token that is to be sent, and takes the reply. Returns why the gateway's tokens are wrong. */
+export type SaslLogin = Generator<Buffer, string | undefined, Buffer>;
+
+const quote = (text: string): string => `"${text.replace(/["\\]/g, '\\$&')}"`;
+
+/** The client's side. It precedes all other requests of a connection. */
+export function* logIn({ user, password }: Pick<DigestExchange, 'user' | 'password'>): SaslLogin {
+  const nonce = parseDirectives(yield Buffer.alloc(0))?.get('nonce');
+  if (nonce === undefined) return 'the challenge is not one of DIGEST-MD5';
+  const cnonce = createNonce();
+  const proofs = computeProofs({
+    ...zookeeperService,
+    user: toLatin1IfPossible(user),
+    password: toLatin1IfPossible(password),
+    nonce,
+    cnonce,
+  });
+  const response = [
+    `charset=utf-8,username=${quote(toUtf8Blob(user))},realm=${quote(zookeeperService.realm)}`,
+    `nonce=${quote(nonce)},nc=${firstNonceCount},cnonce=${quote(cnonce)}`,
+    `digest-uri=${quote(zookeeperService.uri)},response=${proofs.client},qop=auth`,
+  ];
+  const proof = parseDirectives(yield Buffer.from(response.join(), 'latin1'))?.get('rspauth');
+  return proof === proofs.server ? undefined : 'the gateway does not know the password of SASL';
 }

@@ -1,7 +1,8 @@
-/** The last steps of a verification: compares the transactions on a page with a verified block. */
+/** Checks that the transactions on a page are in the chain: in a verified block, or by their proof. */
 
 import type { HeaderJson, ListedTransactionJson, PlaceJson } from '../../api/formats/json-types.ts';
 import { toHex } from '../../base/text.ts';
+import { configsUpTo } from '../../client/light/configs.ts';
 import type { Block } from '../../ledger/block.ts';
 import { portableCrypto as crypto } from '../../ledger/crypto/portable.ts';
 import {
@@ -10,11 +11,16 @@ import {
   parseHeaders,
   parseSerializedIdentity,
 } from '../../ledger/envelope.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
+import { equalBytes, fromUtf8 } from '../../ledger/protobuf.ts';
 import { type Reason, Rejection } from '../../ledger/verify/rejection.ts';
+import { formatPolicy, proofsOffCause } from '../../proofs/chain-policy.ts';
+import { parseCheckpoint } from '../../proofs/checkpoint.ts';
+import { parseProof, verifyProof } from '../../proofs/proof.ts';
+import { getBytes } from '../api.ts';
 import { formatCount, plural } from '../format.ts';
 import type { StepResult } from '../steps.ts';
 import { summariseTransaction } from './decode-transaction.ts';
+import { describeDoubt, readNewestConfig, type Trust } from './trusted-configs.ts';
 
 /** A page of the list of transactions: the index of its first row, and its length. */
 export type ShownRows = {
@@ -97,4 +103,33 @@ export function checkCreator(bytes: Uint8Array): StepResult {
   return key.verify(envelope.payload, envelope.signature)
     ? passed('The signature is valid for the key in the transaction.')
     : { state: 'unproven', text: 'The signature is not valid: the creator may be forged.' };
+}
+
+export type CheckedProof = Awaited<ReturnType<typeof checkProof>>;
+
+/** Fetches the proof, and verifies it under the policy that block 0 and the configs give. Throws an Error with the first fault. */
+export async function checkProof(
+  { id, place, envelope }: ShownTransaction,
+  trust: Trust,
+  signal: AbortSignal,
+) {
+  const proof = fromUtf8(await getBytes(`v1/transactions/${id}/proof`, signal, 'text/plain'));
+  // The page offers this text for download, so the orderer must not add words to it.
+  parseCheckpoint(parseProof(proof).checkpoint);
+  const config = await readNewestConfig(trust, signal);
+  const policy = formatPolicy(crypto.sha256, configsUpTo(config));
+  if (policy === undefined) throw new Error(proofsOffCause);
+  const verdict = verifyProof(crypto, proof, policy);
+  if (!verdict.ok) throw new Rejection(verdict.reason, verdict.why);
+  const isAtPlace = `${verdict.block}` === place.number && verdict.index === place.index;
+  if (verdict.id !== id || !isAtPlace || !equalBytes(verdict.envelope, envelope))
+    throw new Rejection('forged', 'the proof is not that of the transaction on this page');
+  return {
+    proof,
+    policy,
+    cosignerCount: verdict.checkpoint.cosigners.length,
+    consenterCount: config.consenters.length,
+    /** Why the policy may be another than that of the channel. */
+    doubt: describeDoubt(config),
+  };
 }

@@ -1,7 +1,7 @@
 /** The entry of the script that is loaded on demand: all that needs `ledger/` and its crypto. */
 import { readBlockDetails } from './block-details.ts';
-import { checkProof } from './check-proof.ts';
 import { decodeTransaction } from './decode-transaction.ts';
+import { checkProof } from './inclusion.ts';
 import { readGovernance } from './trusted-configs.ts';
 import { verify } from './verify.ts';
 

@@ -10,8 +10,7 @@ import { loadLedger } from '../load-ledger.ts';
 import type { Status } from '../monitor.ts';
 import { Loaded, type Page, type PageContext } from '../page.ts';
 import { drawConfig } from '../parts/config.ts';
-import { drawPager } from '../parts/pager.ts';
-import { blockLink, drawIdentity, drawTime } from '../parts/values.ts';
+import { blockLink, drawIdentity, drawPager, drawTime } from '../parts/values.ts';
 import { createVerification } from '../parts/verification.ts';
 
 const pageLength = 20;

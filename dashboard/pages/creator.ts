@@ -6,8 +6,7 @@ import { curlLine, getList } from '../api.ts';
 import { formatSize, formatTime, isDigest, shorten } from '../format.ts';
 import type { Status } from '../monitor.ts';
 import { emptyState, Loaded, type Page, type PageContext } from '../page.ts';
-import { drawPager } from '../parts/pager.ts';
-import { blockLink, creatorUrl, drawIdentity } from '../parts/values.ts';
+import { blockLink, creatorUrl, drawIdentity, drawPager } from '../parts/values.ts';
 
 const pageLength = 20;
 

@@ -11,8 +11,7 @@ import type { Governance } from '../ledger/trusted-configs.ts';
 import { loadLedger } from '../load-ledger.ts';
 import type { Change, Status } from '../monitor.ts';
 import { Loaded, type Page, type PageContext } from '../page.ts';
-import { drawFaultModel, faultModelName } from '../parts/fault-model.ts';
-import { drawHost } from '../parts/host.ts';
+import { drawFaultModel, drawHost, faultModelName } from '../parts/host.ts';
 import { drawMember, drawTolerance } from '../parts/member.ts';
 import { readTrust } from '../parts/verification.ts';
 

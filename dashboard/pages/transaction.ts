@@ -14,9 +14,8 @@ import type { Status } from '../monitor.ts';
 import { Loaded, type Page, type PageContext } from '../page.ts';
 import { drawConfig } from '../parts/config.ts';
 import { createPayloadView, drawBytes, drawChaincodeActions } from '../parts/payload.ts';
-import { createProofCard } from '../parts/proof.ts';
 import { blockLink, creatorUrl, drawTime } from '../parts/values.ts';
-import { createVerification } from '../parts/verification.ts';
+import { createProofCard, createVerification } from '../parts/verification.ts';
 import { getBlock } from './block.ts';
 
 /** What exists once the transaction is certified. */

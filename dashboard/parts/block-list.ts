@@ -6,7 +6,7 @@ import { curlLine, getJson } from '../api.ts';
 import { formatAge, formatCount, formatSize, formatTime, shorten } from '../format.ts';
 import type { Status } from '../monitor.ts';
 import { emptyState, Loaded, type PageContext } from '../page.ts';
-import { drawPager } from './pager.ts';
+import { drawPager } from './values.ts';
 
 const pageLength = 10;
 

@@ -1,7 +1,8 @@
-/** What the orderer reports of its own machine: disk space, its certificate, and rejected files. */
-import type { ClusterJson, WarningJson } from '../../api/formats/json-types.ts';
-import { card, facts, notice } from '../../api/pages/layout.ts';
+/** What the orderer reports of itself: the fault model in force, its counter, disk space, its certificate, and rejected files. */
+import type { ClusterJson, CounterJson, WarningJson } from '../../api/formats/json-types.ts';
+import { badge, card, facts, notice } from '../../api/pages/layout.ts';
 import { type Child, h, prose } from '../../api/pages/markup.ts';
+import { describeTolerance, type FaultModelName } from '../../ledger/fault-model.ts';
 import { formatSize, plural } from '../format.ts';
 
 /** The limits of the alerts in `deploy/monitoring/alerts.yaml`. */
@@ -69,4 +70,30 @@ export function drawWarnings({ disk, certificateExpires, warnings }: ClusterJson
         'Replace its files with renewed ones.',
       ),
   ];
+}
+
+/** An earlier version behind the same address reports no model. */
+export const faultModelName = ({ faultModel }: ClusterJson): FaultModelName =>
+  faultModel?.name ?? 'byzantine';
+
+export function drawFaultModel(cluster: ClusterJson): Child {
+  const { self, n, f, counter } = cluster;
+  const name = faultModelName(cluster);
+  return card(
+    'Fault model',
+    badge('plain', name),
+    h('p', describeTolerance({ name, n, f })),
+    name === 'hybrid' && counter !== undefined && drawCounter(self, counter),
+  );
+}
+
+function drawCounter(self: number, { isReachable, isSameUser, problem }: CounterJson): Child {
+  const name = `The counter of orderer ${self}`;
+  if (!isReachable || problem !== undefined)
+    return notice('bad', `${name} cannot be used.`, problem && prose(`Cause: ${problem}.`));
+  if (isSameUser) {
+    const text = 'A subverted orderer could change it. Run it as another user.';
+    return notice('warning', `${name} runs as the same user as the orderer.`, text);
+  }
+  return h('p.note', `${name} ${isSameUser === false ? 'runs as another user' : 'is connected'}.`);
 }

@@ -3,7 +3,7 @@ import { button, card, choice, facts, list, table } from '../../api/pages/layout
 import { type Child, element, h, type Markup } from '../../api/pages/markup.ts';
 import { saveFile } from '../dom.ts';
 import { formatSize } from '../format.ts';
-import type { ChaincodeAction } from '../ledger/endorsement.ts';
+import type { ChaincodeAction } from '../ledger/decode-transaction.ts';
 import { findForms, formatBriefly, formatPayload, type PayloadForm } from '../payload-text.ts';
 import { drawIdentity } from './values.ts';
 

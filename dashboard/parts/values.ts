@@ -1,4 +1,4 @@
-/** Shows values that several pages have. */
+/** Shows values and links that several pages have. */
 
 import type { CreatorJson } from '../../api/formats/json-types.ts';
 import { type Child, element, h, link } from '../../api/pages/markup.ts';
@@ -27,4 +27,22 @@ export function drawIdentity({ mspId, fingerprint }: CreatorJson): Child {
     ' ',
     link(creatorUrl(fingerprint), element('code', { title: fingerprint }, fingerprint.slice(0, 8))),
   ];
+}
+
+/** `href` is false where there is nothing. Such a link stays in place, so that it keeps the focus. */
+export type PagerLink = readonly [text: string, href: string | false];
+
+/** Links to other parts of a list or of the chain. */
+export function drawPager(label: string, ...links: readonly PagerLink[]): Child {
+  return element(
+    'nav.segments',
+    { 'aria-label': label },
+    links.map(([text, href]) =>
+      element(
+        'a',
+        href === false ? { role: 'link', 'aria-disabled': 'true', tabindex: -1 } : { href },
+        text,
+      ),
+    ),
+  );
 }

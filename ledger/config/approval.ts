@@ -1,10 +1,20 @@
 /**
- * Approvals of a config change: signatures over one statement, in the form of Fabric's
- * common.ConfigUpdateEnvelope. `update.ts` decides whose approvals a change needs.
+ * Approvals of a config change, and the envelope that carries them. They are signatures over one statement, in the form of
+ * Fabric's common.ConfigUpdateEnvelope. The envelope has the type CONFIG and the whole next config, and the block contains
+ * it as it was submitted. `update.ts` decides whose approvals a change needs.
  */
 
 import type { Crypto, Signer } from '../crypto-interface.ts';
-import { parseSerializedIdentity } from '../envelope.ts';
+import {
+  encodeEnvelope,
+  encodePayload,
+  type Headers,
+  headerTypes,
+  parseEnvelope,
+  parseHeaders,
+  parseSerializedIdentity,
+  payloadOf,
+} from '../envelope.ts';
 import { bytesField, concat, empty, equalBytes, FieldReader, getBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { layouts } from '../protobuf-layouts.ts';
@@ -92,4 +102,77 @@ export function hasApproved(
 /** The PEM in an msp.SerializedIdentity; empty if it is malformed. */
 export function identityPem(identity: Uint8Array): Uint8Array {
   return parseSerializedIdentity(identity)?.idBytes ?? empty;
+}
+
+export type UpdateEnvelope = {
+  readonly headers: Headers;
+  /** The bytes that the creator signed, and the signature. */
+  readonly payload: Uint8Array;
+  readonly signature: Uint8Array;
+  /** common.Config */
+  readonly config: Uint8Array;
+  readonly approved: ApprovedStatement;
+};
+
+export type EnvelopeOptions = {
+  readonly channel: string;
+  readonly timestampMs: number;
+  /** 24 random bytes, as in every envelope. */
+  readonly nonce: Uint8Array;
+};
+
+export function encodeUpdate(
+  options: EnvelopeOptions,
+  config: Uint8Array,
+  approved: ApprovedStatement,
+  { identity, signer }: Approver,
+): Uint8Array {
+  const payload = encodeConfigPayload({ ...options, creator: identity }, config, approved);
+  return encodeEnvelope(payload, signer.sign(payload));
+}
+
+/** Undefined unless the envelope is encoded exactly as `encodeUpdate` encodes it. */
+export function parseUpdate(envelopeBytes: Uint8Array): UpdateEnvelope | undefined {
+  const envelope = parseEnvelope(envelopeBytes);
+  const headers = envelope && parseHeaders(envelope.payload);
+  if (!envelope || !headers) return undefined;
+  const config = getBytes(headers.data, proto.ConfigEnvelope.config);
+  const approvals = parseHeaders(
+    payloadOf(getBytes(headers.data, proto.ConfigEnvelope.lastUpdate)),
+  );
+  const approved = parseApprovals(approvals?.data ?? empty);
+  if (!approved || !equalBytes(encodeConfigPayload(headers, config, approved), envelope.payload)) {
+    return undefined;
+  }
+  return { ...envelope, headers, config, approved };
+}
+
+/**
+ * Encodes a payload with a common.ConfigEnvelope. The approvals are in
+ * `last_update`, an unsigned envelope.
+ */
+export function encodeConfigPayload(
+  { channel, timestampMs, creator, nonce }: EnvelopeOptions & Pick<Headers, 'creator'>,
+  config: Uint8Array,
+  approved: ApprovedStatement,
+): Uint8Array {
+  const lastUpdate = encodePayload({
+    type: headerTypes.configUpdate,
+    channel,
+    timestampMs: 0,
+    creator: empty,
+    nonce: empty,
+    data: encodeApprovals(approved),
+  });
+  return encodePayload({
+    type: headerTypes.config,
+    channel,
+    timestampMs,
+    creator,
+    nonce,
+    data: concat([
+      bytesField(proto.ConfigEnvelope.config, config),
+      bytesField(proto.ConfigEnvelope.lastUpdate, bytesField(proto.Envelope.payload, lastUpdate)),
+    ]),
+  });
 }

@@ -7,10 +7,12 @@
 import { blockValidationPolicy } from '../fabric/block-validation.ts';
 import {
   type ConfigGroup,
+  capability,
   encodeConfig as encodeTree,
+  newChannelGroup,
+  newGroup,
   type Policy,
 } from '../fabric/config-tree.ts';
-import { capability, newChannelGroup, newGroup } from '../fabric/new-group.ts';
 import { empty } from '../protobuf.ts';
 import { encodeMessage } from '../protobuf-messages.ts';
 import type { Choices } from './choice-fields.ts';

@@ -5,7 +5,13 @@
 
 import { formatAddress } from '../../base/text.ts';
 import { blockValidationPolicy } from '../fabric/block-validation.ts';
-import { type ConfigGroup, encodeConfig } from '../fabric/config-tree.ts';
+import {
+  type ConfigGroup,
+  capability,
+  encodeConfig,
+  newChannelGroup,
+  newGroup,
+} from '../fabric/config-tree.ts';
 import { countersOf } from '../fabric/counters-in-force.ts';
 import { metaPolicy, rolePolicy } from '../fabric/encode-policy.ts';
 import { withFastPath } from '../fabric/fast-path-field.ts';
@@ -14,7 +20,6 @@ import {
   faultModelPolicyName,
   suitsTypeBft,
 } from '../fabric/fault-model-policy.ts';
-import { capability, newChannelGroup, newGroup } from '../fabric/new-group.ts';
 import { switchPolicy, switchPolicyNames } from '../fabric/switch-policies.ts';
 import type { FabricConsenter } from '../fabric/values.ts';
 import { type FaultModelName, faultModelOf } from '../fault-model.ts';

@@ -3,11 +3,10 @@
 import { type Block, parseBlock } from '../block.ts';
 import { parseCertificate } from '../certificate.ts';
 import { approvingAdministrators, votersOf } from '../config/administrators.ts';
-import { statedValue } from '../config/approval.ts';
+import { parseUpdate, statedValue, type UpdateEnvelope } from '../config/approval.ts';
 import { type ChannelConfig, channelConfig } from '../config/config.ts';
 import { memberOf } from '../config/consortium.ts';
 import { isOperatorRestart } from '../config/operator-restart.ts';
-import { parseUpdate, type UpdateEnvelope } from '../config/update-envelope.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
 import { empty, equalBytes } from '../protobuf.ts';

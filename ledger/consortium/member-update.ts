@@ -10,15 +10,17 @@
  * consenter a member end the power of the administrators.
  */
 
-import { encodeStatement, identityPem, statedValue } from '../config/approval.ts';
-import { type ChannelConfig, type ConfigVerdict, readConfig, rejection } from '../config/config.ts';
-import { encodeConfig } from '../config/encode-config.ts';
-import { checkRestartInterval } from '../config/transition.ts';
 import {
   type EnvelopeOptions,
   encodeConfigPayload,
+  encodeStatement,
+  identityPem,
+  statedValue,
   type UpdateEnvelope,
-} from '../config/update-envelope.ts';
+} from '../config/approval.ts';
+import { type ChannelConfig, type ConfigVerdict, readConfig, rejection } from '../config/config.ts';
+import { encodeConfig } from '../config/encode-config.ts';
+import { checkRestartInterval } from '../config/transition.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { encodeEnvelope, serializedIdentity } from '../envelope.ts';
 import { nonceBytes } from '../epoch-nonce.ts';

@@ -1,6 +1,7 @@
 /** Computes the config that terms make of the config in force. Approvals and time play no part in that. */
 
 import { headerHash, parseBlock } from '../block.ts';
+import { encodeConfigPayload } from '../config/approval.ts';
 import {
   type ChannelConfig,
   type ConfigRejection,
@@ -10,7 +11,6 @@ import {
 } from '../config/config.ts';
 import { type ConfigContent, encodeConfig } from '../config/encode-config.ts';
 import { checkTransition, restartNonceBytes } from '../config/transition.ts';
-import { encodeConfigPayload } from '../config/update-envelope.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { type Agreed, agreedConfig, isCardOf, memberWith, withOwnParts } from './agreed-part.ts';

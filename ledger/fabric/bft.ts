@@ -3,7 +3,7 @@
  * if a quorum of these certificates signed it, as the policy BlockValidation says.
  */
 import type { Crypto } from '../crypto-interface.ts';
-import { equalBytes } from '../protobuf.ts';
+import { decodeUtf8, equalBytes } from '../protobuf.ts';
 import { checkBftOptions, leaderRotationOn } from './bft-options.ts';
 import { blockValidationPolicy, listedIdentities } from './block-validation.ts';
 import { readCertificate } from './certificates.ts';
@@ -11,7 +11,6 @@ import type { FabricConfig } from './config.ts';
 import { encodePolicy, type Policy } from './config-tree.ts';
 import { ConfigError, inContext, parseMessage } from './message.ts';
 import type { FabricConsenter } from './values.ts';
-import { decodeUtf8 } from './x509/text.ts';
 
 /** Makes the checks of Fabric's BFT orderers, and throws their errors. */
 export function checkBftConfig({ channelGroup, consensus, consenters }: FabricConfig): void {

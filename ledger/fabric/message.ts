@@ -5,7 +5,7 @@
  * varints, fields of another type, numbers beyond their type.
  */
 
-import { concat, empty, FieldReader, wireTypes } from '../protobuf.ts';
+import { concat, decodeUtf8, empty, FieldReader, wireTypes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import {
   type Field,
@@ -15,7 +15,6 @@ import {
   readFields,
   type ValueOf,
 } from '../protobuf-messages.ts';
-import { decodeUtf8 } from './x509/text.ts';
 
 /** An invalid config or config update. The message is Fabric's own, as clients see it. */
 export class ConfigError extends Error {}

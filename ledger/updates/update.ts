@@ -31,10 +31,14 @@ import { administratorsError, approvingAdministrators } from '../config/administ
 import {
   type Approver,
   approve,
+  type EnvelopeOptions,
   encodeStatement,
+  encodeUpdate,
   hasApproved,
   identityPem,
   type Purpose,
+  parseUpdate,
+  type UpdateEnvelope,
 } from '../config/approval.ts';
 import { droppedChoiceError } from '../config/choice-fields.ts';
 import {
@@ -53,12 +57,6 @@ import { type ConfigContent, encodeConfig } from '../config/encode-config.ts';
 import type { Consenter, ConsenterEntry } from '../config/membership.ts';
 import type { ChannelSettings } from '../config/settings.ts';
 import { checkRestartInterval, checkTransition, restartNonceBytes } from '../config/transition.ts';
-import {
-  type EnvelopeOptions,
-  encodeUpdate,
-  parseUpdate,
-  type UpdateEnvelope,
-} from '../config/update-envelope.ts';
 import { excerptIn, validateMemberUpdate } from '../consortium/member-update.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';

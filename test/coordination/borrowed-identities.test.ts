@@ -3,7 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { findZooKeeper, startZooKeeper } from '../../bench/coordination/zookeeper.ts';
-import { logIn } from '../../coordination/client/link.ts';
+import { logIn } from '../../coordination/sasl/digest-md5.ts';
 import { isInIpv6Range, parseIpv6Range } from '../../coordination/state/ipv6.ts';
 import {
   type AclEntry,

@@ -2,8 +2,11 @@
 import { createHash } from 'node:crypto';
 import t from 'tap';
 import { parseJaasUsers } from '../../cli/coordination/jaas.ts';
-import { verifyResponse } from '../../coordination/gateway/digest-md5.ts';
-import { parseDirectives, zookeeperService } from '../../coordination/sasl/digest-md5.ts';
+import {
+  parseDirectives,
+  verifyResponse,
+  zookeeperService,
+} from '../../coordination/sasl/digest-md5.ts';
 import {
   codes,
   opcodes,

@@ -4,8 +4,11 @@ import { brotliDecompressSync } from 'node:zlib';
 import t, { type Test } from 'tap';
 import { AppliedChain } from '../../coordination/chain/applied-chain.ts';
 import { installSnapshot } from '../../coordination/chain/install-snapshot.ts';
-import { SnapshotHash } from '../../coordination/chain/snapshot-digests.ts';
-import { readSnapshot, writeSnapshot } from '../../coordination/chain/snapshot-file.ts';
+import {
+  readSnapshot,
+  SnapshotHash,
+  writeSnapshot,
+} from '../../coordination/chain/snapshot-file.ts';
 import { Snapshots } from '../../coordination/chain/snapshots.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';

@@ -105,7 +105,7 @@ export const rights: readonly Mutant[] = [
   {
     id: 'M124',
     bug: 'SASL: accepts a wrong password',
-    file: 'coordination/gateway/digest-md5',
+    file: 'coordination/sasl/digest-md5',
     was: 'isEqual && password !== undefined',
     becomes: 'password !== undefined',
     tests: ['coordination/gateway-sasl'],

@@ -6,10 +6,10 @@
 import { toHex } from '../../../base/text.ts';
 import type { CertificateCrypto, HashAlgorithm } from '../../crypto-interface.ts';
 import { equalBytes } from '../../protobuf.ts';
+import { isHostName } from '../x509/alternative-names.ts';
 import { parseCertificate, type X509Certificate } from '../x509/certificate.ts';
 import { type Authorities, type Chain, findChains, signedByError } from '../x509/chain.ts';
 import { commonName, formatName, valuesOf } from '../x509/distinguished-name.ts';
-import { isHostName } from '../x509/host-name.ts';
 import { withLowS } from '../x509/low-s.ts';
 import { readPem } from '../x509/pem.ts';
 import type { RevocationList } from '../x509/revocation-list.ts';

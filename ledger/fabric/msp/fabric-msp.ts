@@ -12,11 +12,10 @@ import type {
   HashAlgorithm,
   VerificationKey,
 } from '../../crypto-interface.ts';
-import { equalBytes, getBytes } from '../../protobuf.ts';
+import { decodeUtf8, equalBytes, getBytes } from '../../protobuf.ts';
 import { proto } from '../../protobuf-fields.ts';
 import { parseDeferringKey } from '../x509/certificate.ts';
 import { parseRevocationList } from '../x509/revocation-list.ts';
-import { decodeUtf8 } from '../x509/text.ts';
 import { CertificateAuthorities, parsePem } from './certificate-authorities.ts';
 import { Member, type MspRules, type Organization } from './member.ts';
 import { decodeMspConfig, type FabricMspConfig } from './msp-config.ts';

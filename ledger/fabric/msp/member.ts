@@ -2,16 +2,15 @@
 
 import { ByteCache } from '../../byte-cache.ts';
 import type { VerificationKey } from '../../crypto-interface.ts';
-import { equalBytes, getBytes, getUint } from '../../protobuf.ts';
+import { decodeUtf8, equalBytes, getBytes, getRepeatedBytes, getUint } from '../../protobuf.ts';
 import { proto } from '../../protobuf-fields.ts';
+import { readMessage } from '../../protobuf-messages.ts';
 import type { Chain } from '../x509/chain.ts';
 import { organizationalUnit, valuesOf } from '../x509/distinguished-name.ts';
-import { decodeUtf8 } from '../x509/text.ts';
 import type { CertificateAuthorities, SanitizedCertificate } from './certificate-authorities.ts';
-
 import { isWellFormed, type NodeRole } from './msp-config.ts';
 import type { AssignedOus, NodeOuRules, OrganizationalUnits } from './organizational-units.ts';
-import { mspRoles, principalKinds, satisfiesAll } from './principal.ts';
+import { mspRoles, principalKinds } from './principal.ts';
 
 /** The rules that depend on the capabilities of the channel. */
 export type MspRules = {
@@ -145,4 +144,28 @@ export class Member {
     }
     return this.#assignedOus;
   }
+}
+
+/**
+ * True if the principal is well-formed, and all that it combines are satisfied. `mayCombine`: false for
+ * MSP levels below v1.3, which support neither combined principals nor anonymity.
+ */
+function satisfiesAll(
+  principal: Uint8Array,
+  mayCombine: boolean,
+  isSatisfied: (kind: number, content: Uint8Array) => boolean,
+): boolean {
+  // Principals can be nested to any depth.
+  const waiting = [principal];
+  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+    const { principalClassification, principal: content } = readMessage('MSPPrincipal', next);
+    const kind = principalClassification | 0;
+    if (!isWellFormed(next) || (!mayCombine && kind >= principalKinds.anonymity)) return false;
+    if (kind === principalKinds.combined) {
+      const parts = getRepeatedBytes(content, proto.CombinedPrincipal.principals);
+      if (parts.length === 0) return false;
+      for (const part of parts.reverse()) waiting.push(part);
+    } else if (!isSatisfied(kind, content)) return false;
+  }
+  return true;
 }

@@ -1,8 +1,7 @@
 /** Decodes msp.FabricMSPConfig, the certificates and rules of one organisation. */
 
-import { FieldReader, wireTypes } from '../../protobuf.ts';
+import { decodeUtf8, FieldReader, wireTypes } from '../../protobuf.ts';
 import { type Fields, fieldsOf, type MessageName, readMessage } from '../../protobuf-messages.ts';
-import { decodeUtf8 } from '../x509/text.ts';
 
 export type FabricMspConfig = Fields<'FabricMSPConfig'>;
 export type OuIdentifier = Fields<'FabricOUIdentifier'>;

@@ -5,11 +5,10 @@
 
 import { ByteCache } from '../../byte-cache.ts';
 import type { Crypto } from '../../crypto-interface.ts';
-import { getBytes } from '../../protobuf.ts';
+import { decodeUtf8, getBytes } from '../../protobuf.ts';
 import { proto } from '../../protobuf-fields.ts';
 import { layouts } from '../../protobuf-layouts.ts';
 import { readMessage } from '../../protobuf-messages.ts';
-import { decodeUtf8 } from '../x509/text.ts';
 import { FabricMsp } from './fabric-msp.ts';
 import type { Member, MspRules } from './member.ts';
 import { isWellFormed } from './msp-config.ts';

@@ -1,6 +1,7 @@
 /** Decides whether an ordered config takes effect in a channel under Fabric's rules. */
 
 import { toHex } from '../../../base/text.ts';
+import type { EnvelopeOptions } from '../../config/approval.ts';
 import {
   type ChannelConfig,
   type ConfigVerdict,
@@ -10,7 +11,6 @@ import {
   rejection,
 } from '../../config/config.ts';
 import type { Consenter } from '../../config/membership.ts';
-import type { EnvelopeOptions } from '../../config/update-envelope.ts';
 import { type CounterEntry, isSameCounter } from '../../counters.ts';
 import type { Crypto, Signer } from '../../crypto-interface.ts';
 import { parseEnvelope, parseHeaders, serializedIdentity } from '../../envelope.ts';

@@ -9,8 +9,13 @@ import { constructedTag, contextTag, DerReader, tags } from '../../der.ts';
 import { equalBytes } from '../../protobuf.ts';
 import { type NameAttribute, readName } from './distinguished-name.ts';
 import { type Extensions, noExtensions, readExtensions } from './extensions.ts';
-import { importKey, readPublicKeyInfo, type SubjectKey } from './public-key-info.ts';
-import { readSignatureAlgorithm, type Signed } from './signature.ts';
+import {
+  importKey,
+  readPublicKeyInfo,
+  readSignatureAlgorithm,
+  type Signed,
+  type SubjectKey,
+} from './signature.ts';
 import { readTime } from './time.ts';
 
 export type X509Certificate = Signed & {

@@ -1,6 +1,6 @@
 /** Distinguished names: of the subject and of the issuer of a certificate. */
-import { type DerReader, tags } from '../../der.ts';
-import { decodeLatin1, decodeUtf8, isAscii } from './text.ts';
+import { type DerReader, decodeLatin1, isAscii, tags } from '../../der.ts';
+import { decodeUtf8 } from '../../protobuf.ts';
 
 export type NameAttribute = { readonly type: string; readonly value: string };
 

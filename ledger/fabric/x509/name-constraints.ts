@@ -3,12 +3,15 @@
  * (RFC 5280, 4.2.1.10).
  */
 
-import { constructedTag, contextTag, DerReader } from '../../der.ts';
+import { constructedTag, contextTag, DerReader, decodeLatin1, isAscii } from '../../der.ts';
 import { empty } from '../../protobuf.ts';
-import type { AlternativeNames } from './alternative-names.ts';
-import { isDomainConstraint, isDomainName, parseMailAddress } from './host-name.ts';
-import { decodeLatin1, isAscii } from './text.ts';
-import { isIpAddress } from './uri.ts';
+import {
+  type AlternativeNames,
+  isDomainConstraint,
+  isDomainName,
+  isIpAddress,
+  parseMailAddress,
+} from './alternative-names.ts';
 
 type Subtrees = {
   readonly dnsNames: string[];

@@ -2,8 +2,7 @@
  * Times in certificates, in ms since 1970. They are computed here, because code that must give the
  * same result on all orderers uses no `Date`.
  */
-import { type DerReader, tags } from '../../der.ts';
-import { decodeLatin1 } from './text.ts';
+import { type DerReader, decodeLatin1, tags } from '../../der.ts';
 
 const utcTime = /^(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)?(Z|[+-]\d{4})$/;
 const generalizedTime = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(Z|[+-]\d{4})$/;

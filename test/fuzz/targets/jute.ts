@@ -1,6 +1,6 @@
 /** ZooKeeper's protocol: the frame reader, and the readers of handshakes, writes and tokens of SASL. */
 import { strict as assert } from 'node:assert';
-import { verifyResponse } from '../../../coordination/gateway/digest-md5.ts';
+import { verifyResponse } from '../../../coordination/sasl/digest-md5.ts';
 import { toStoredRequest } from '../../../coordination/state/stored-acls.ts';
 import { readParts, readWriteRequest } from '../../../coordination/state/write-requests.ts';
 import { FrameReader } from '../../../coordination/wire/frame-reader.ts';

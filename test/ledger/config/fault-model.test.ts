@@ -1,12 +1,16 @@
 /** The settings `faultModel` and `strictBlocks` and the counters, in block 0, in updates and in restarts. */
 import t from 'tap';
 import { headerHash, parseBlock } from '../../../ledger/block.ts';
-import { approve, encodeStatement } from '../../../ledger/config/approval.ts';
+import {
+  approve,
+  encodeStatement,
+  encodeUpdate,
+  parseUpdate,
+} from '../../../ledger/config/approval.ts';
 import { readChoices } from '../../../ledger/config/choice-fields.ts';
 import { consensusMetadataOf } from '../../../ledger/config/config.ts';
 import { encodeConfig } from '../../../ledger/config/encode-config.ts';
 import { operatorRestartBlock } from '../../../ledger/config/operator-restart.ts';
-import { encodeUpdate, parseUpdate } from '../../../ledger/config/update-envelope.ts';
 import { type CounterEntry, formatCounter, parseCounter } from '../../../ledger/counters.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { faultModelNames } from '../../../ledger/fault-model.ts';

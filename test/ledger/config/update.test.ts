@@ -6,11 +6,12 @@ import {
   type Approver,
   approve,
   encodeStatement,
+  encodeUpdate,
+  parseUpdate,
 } from '../../../ledger/config/approval.ts';
 import { channelConfig } from '../../../ledger/config/config.ts';
 import { encodeConfig } from '../../../ledger/config/encode-config.ts';
 import { makeGenesis } from '../../../ledger/config/genesis.ts';
-import { encodeUpdate, parseUpdate } from '../../../ledger/config/update-envelope.ts';
 import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../../ledger/crypto/portable.ts';
 import { encodeEnvelope, serializedIdentity } from '../../../ledger/envelope.ts';

@@ -1,8 +1,8 @@
 /** Who can change a consortium, and that no member can keep the others from it. */
 import t from 'tap';
+import { encodeUpdate, parseUpdate } from '../../../ledger/config/approval.ts';
 import { encodeConfig } from '../../../ledger/config/encode-config.ts';
 import { operatorRestartBlock, restartSignerSet } from '../../../ledger/config/operator-restart.ts';
-import { encodeUpdate, parseUpdate } from '../../../ledger/config/update-envelope.ts';
 import { withCard, withOwnParts, withoutSeat } from '../../../ledger/consortium/agreed-part.ts';
 import { decodeCard } from '../../../ledger/consortium/card.ts';
 import { foundedBlocks } from '../../../ledger/consortium/history.ts';

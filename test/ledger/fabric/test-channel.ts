@@ -9,13 +9,14 @@ import {
 } from '../../../ledger/fabric/config.ts';
 import {
   type ConfigGroup,
+  capability,
   encodeConfig,
+  newGroup,
   type Policy,
   parseConfig,
   policyTypes,
 } from '../../../ledger/fabric/config-tree.ts';
 import { rolePolicy } from '../../../ledger/fabric/encode-policy.ts';
-import { capability, newGroup } from '../../../ledger/fabric/new-group.ts';
 import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
 import {
   bytesField,
