@@ -68,7 +68,7 @@ export class EventFeed {
   }
 }
 
-export type ServerEvent = { readonly event: string; readonly data: string };
+type ServerEvent = { readonly event: string; readonly data: string };
 
 /** Maximum characters in one event, so that a faulty sender cannot exhaust the memory. */
 const eventLengthMax = 64 << 20;

@@ -19,7 +19,7 @@ import { createAgentFetch } from './agent-fetch.ts';
 import { type Credentials, createFetch } from './credentials.ts';
 import type { Fetch } from './request.ts';
 
-export type KeyCredentials = {
+type KeyCredentials = {
   readonly identity: KeyIdentity;
   /** With this, the server of an `https` URL needs a certificate of these CAs, or of those that Node trusts. */
   readonly certified?: Pick<Credentials, 'ca'> | undefined;

@@ -10,7 +10,7 @@ import { parseExactJson } from './exact-json.ts';
 import { type Claimed, ResponseError, rejectedResponse } from './request.ts';
 
 export type Decoding = 'base64' | 'text' | 'json';
-export type BlockDetail = 'ids' | 'full' | 'none';
+type BlockDetail = 'ids' | 'full' | 'none';
 
 /** The number of the block that an orderer names in a header or a place. */
 export function blockNumberOf(claim: unknown): number {

@@ -71,7 +71,7 @@ export async function requireNamed(
     throw new ResponseError(`block ${number} is not the first one of the requested time`);
 }
 
-export type Found = { readonly block: ProvedBlock; readonly index: number };
+type Found = { readonly block: ProvedBlock; readonly index: number };
 
 /** The transaction with this ID, at the place that the orderer of this turn names. */
 export async function readPlace(

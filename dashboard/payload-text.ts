@@ -9,7 +9,7 @@ const hexBytesMax = 4096;
 const indentsMax = 20;
 
 /** Undefined unless the bytes are UTF-8. A byte order mark is kept, so that the page shows it. */
-export function decodeText(bytes: Uint8Array): string | undefined {
+function decodeText(bytes: Uint8Array): string | undefined {
   return attempt(() => new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes));
 }
 

@@ -21,7 +21,7 @@ import { drawChannels } from './pages/channels.ts';
 import { searchUrl } from './pages/search.ts';
 import { drawWarnings } from './parts/host.ts';
 
-export type Shell = {
+type Shell = {
   readonly page: Page;
   readonly path: string;
   readonly monitor: Monitor;

@@ -34,7 +34,7 @@ export const extendHistory = ({ sha256 }: Crypto, history: string, hash: Uint8Ar
 
 type ConfigName = { readonly block: number; readonly hash: Uint8Array };
 
-export type ClaimedChain = {
+type ClaimedChain = {
   readonly height: number;
   readonly tip: Uint8Array;
   readonly oldest: number;

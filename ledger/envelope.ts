@@ -289,7 +289,7 @@ export function parseSerializedIdentity(
 }
 
 /** `Headers` with the texts and the time still encoded. */
-export type HeaderViews = Omit<Headers, 'channel' | 'txId' | 'timestampMs'> & {
+type HeaderViews = Omit<Headers, 'channel' | 'txId' | 'timestampMs'> & {
   readonly channel: Uint8Array;
   readonly txId: Uint8Array;
   readonly timestamp: Uint8Array;

@@ -37,7 +37,7 @@ export function readSignerHeader(fields: FieldReader) {
 export const nonceOf = (signerHeader: Uint8Array): Uint8Array =>
   readSignerHeader(new FieldReader(signerHeader)).nonce;
 
-export type NamedEpoch = 'this' | 'another' | 'none';
+type NamedEpoch = 'this' | 'another' | 'none';
 
 /** Which epoch the signature with this header names, compared with `epoch`. */
 export function epochNamedBy(signerHeader: Uint8Array, epoch: Uint8Array): NamedEpoch {

@@ -9,7 +9,7 @@ import { toBase64, toHex } from '../base/text.ts';
 import { elementAt } from './der.ts';
 import { concat, fromUtf8, hasBytesAt } from './protobuf.ts';
 
-export type RawPublicKey = {
+type RawPublicKey = {
   readonly algorithm: 'ed25519' | 'p256';
   /** Ed25519: 32 bytes. P-256: 04 ‖ x ‖ y, 65 bytes. */
   readonly bytes: Uint8Array;

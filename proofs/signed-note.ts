@@ -5,7 +5,7 @@ import type { Sha256 } from './merkle.ts';
 import { InvalidText, parseBase64, requireLines } from './text-format.ts';
 
 /** A log signs the text of a note. A witness signs it together with a time (c2sp.org/tlog-cosignature). */
-export const signatureTypes = { log: 1, witness: 4 } as const;
+const signatureTypes = { log: 1, witness: 4 } as const;
 export type KeyRole = keyof typeof signatureTypes;
 
 /** `id`: four bytes, by which a signature names its key besides the name. `publicKey`: 32 bytes. */
@@ -16,7 +16,7 @@ export type NoteKey = {
   readonly publicKey: Uint8Array;
 };
 
-export type NoteSignature = Pick<NoteKey, 'name' | 'id'> & { readonly bytes: Uint8Array };
+type NoteSignature = Pick<NoteKey, 'name' | 'id'> & { readonly bytes: Uint8Array };
 
 /** `text` ends with a newline. */
 export type Note = { readonly text: string; readonly signatures: readonly NoteSignature[] };

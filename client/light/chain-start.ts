@@ -24,7 +24,7 @@ export type VerifiedChainStart = ChainStart & {
 };
 
 /** Gets a block from a source that is not trusted. */
-export type ReadBlock = (number: BlockNumber) => Promise<Uint8Array | undefined>;
+type ReadBlock = (number: BlockNumber) => Promise<Uint8Array | undefined>;
 
 export type ChainStartContext = BlockVerificationContext & {
   /** The block before the first one to verify, if the caller has it. */

@@ -38,7 +38,7 @@ export type FollowerOptions = SnapshotOptions &
     readonly onRestart?: ((restart: OperatorRestart) => void) | undefined;
   };
 
-export type FollowerListener = {
+type FollowerListener = {
   /** Called for the operations of all gateways, before the caller of an own one gets its result. */
   onEvent(event: BundleVerdict | Result): void;
   /** An own bundle has got its results, this long after it was sent. */

@@ -18,9 +18,9 @@ const sampleBlocks = 64;
 /** This many of the newest blocks are searched for signs of a tree before an empty one is installed. */
 const searchedBlocks = 1_024;
 
-export type InstallOptions = FetchOptions & ChainSources;
+type InstallOptions = FetchOptions & ChainSources;
 
-export type InstalledSnapshot = {
+type InstalledSnapshot = {
   readonly file: string;
   readonly appliedChain: AppliedChain;
   readonly digest: string;
@@ -28,7 +28,7 @@ export type InstalledSnapshot = {
   readonly skippedFrom?: number;
 };
 
-export type InstallRequest = {
+type InstallRequest = {
   /** The digest that another gateway has logged for the same height. */
   readonly digest?: string | undefined;
   /**

@@ -22,7 +22,7 @@ export type Refusal = {
   readonly why: string;
 };
 
-export type ChainPort = {
+type ChainPort = {
   /** Number of the next block. */
   height(): number;
   append(block: Uint8Array): Refusal | undefined;

@@ -42,7 +42,7 @@ import {
   encodeSnapshot,
 } from './snapshot-file.ts';
 
-export type PublisherPort = {
+type PublisherPort = {
   readonly appliedChain: AppliedChain;
   readonly sequencer: Sequencer;
   readonly credentials: Credentials;

@@ -30,7 +30,7 @@ import { describeError, type Log } from './log.ts';
 import type { OrdererSelector, Refusal } from './orderer-selector.ts';
 import { lastStopName, type Snapshots, saveSnapshot } from './snapshots.ts';
 
-export type RecoveryPort = Reopening &
+type RecoveryPort = Reopening &
   ChainSources & {
     readonly reader: ChainReader;
     readonly snapshotFolder?: string | undefined;

@@ -15,13 +15,13 @@ import {
   writeOperation,
 } from '../state/operations.ts';
 
-export type OnResult = (result: Result) => void;
+type OnResult = (result: Result) => void;
 type Submitted = { readonly operation: Operation; readonly onResult: OnResult };
 
 /** Operations that keep their order, such as those of one client. Lanes are served in turn. */
 export type Lane = Submitted[];
 
-export type SequencerPort = {
+type SequencerPort = {
   /** Number of blocks that were applied. */
   height(): number;
   /** Size of the operations that fit into an envelope. */

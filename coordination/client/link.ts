@@ -23,7 +23,7 @@ export function parseGatewayAddress(text: string): Address | undefined {
   return host === undefined || Number(digits) > 65_535 ? undefined : { host, port: Number(digits) };
 }
 
-export type LinkListener = {
+type LinkListener = {
   onConnected(response: ConnectResponse): void;
   onFrame(frame: Buffer): void;
   /** The authentication has failed, and another attempt would fail, too. */

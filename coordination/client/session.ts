@@ -28,7 +28,7 @@ type Request = RequestContent & {
   sentAtMs: number;
 };
 
-export type SessionListener = {
+type SessionListener = {
   /** The requests that a new connection needs before all others. */
   prelude(): readonly RequestContent[];
   onEvent(path: string, type: number): void;

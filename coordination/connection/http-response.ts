@@ -13,7 +13,7 @@ export type HttpResponse = {
 
 const headBytesMax = 1 << 16;
 
-export type ResponseHead = {
+type ResponseHead = {
   readonly status: number;
   /** Status line and headers, in lower case. */
   readonly text: string;

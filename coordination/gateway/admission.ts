@@ -10,7 +10,7 @@ import type { ServedClient } from './served-client.ts';
 
 type Applicant = Pick<ServedClient, 'network' | 'socket' | 'closeAtLimit'>;
 
-export type AdmissionLimits = { readonly all: number; readonly perAddress: number };
+type AdmissionLimits = { readonly all: number; readonly perAddress: number };
 
 /** A session outlives a connection that was dropped, and the service has a limit for all of them. */
 const sessionsPerConnection = 2;

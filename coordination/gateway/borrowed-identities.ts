@@ -67,7 +67,7 @@ function provenIdentities(identities: readonly Identity[]): Identity[] {
   });
 }
 
-export type BorrowingPort = {
+type BorrowingPort = {
   readonly state: State;
   readonly client: { readonly identities: readonly Identity[] };
   /** Has the identity ordered before all later writes of the client. */

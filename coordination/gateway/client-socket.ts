@@ -12,7 +12,7 @@ const noBytes = Buffer.alloc(0);
 /** Time for a client to read the last reply. */
 const endTimeoutMs = 5_000;
 
-export type SocketListener = {
+type SocketListener = {
   /** Bytes have arrived, or the client has read its replies. */
   onReady(): void;
   /** Bytes have arrived that are served only when the client has read its replies. */

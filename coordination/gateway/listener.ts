@@ -14,7 +14,7 @@ import type { LimitLog } from './limit-log.ts';
 /** In PEM. With `ca`, clients need a certificate that it has signed. */
 export type GatewayTls = { readonly cert: string; readonly key: string; readonly ca?: string };
 
-export type ListenerOptions = {
+type ListenerOptions = {
   readonly getTls: (() => GatewayTls) | undefined;
   readonly connectionsMax: number;
   readonly log: Log;

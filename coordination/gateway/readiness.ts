@@ -14,7 +14,7 @@ export type OrdererState = Awaited<ReturnType<OrdererProbe>>;
 /** Asks one orderer. Rejects if it does not respond, at the latest when the signal aborts. */
 export type OrdererProbe = OrdererConnection['state'];
 
-export type ReadinessOptions = {
+type ReadinessOptions = {
   readonly probes: readonly OrdererProbe[];
   readonly probeIntervalMs: number;
   /** The identity that signs the gateway's envelopes. */

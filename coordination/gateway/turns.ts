@@ -5,7 +5,7 @@
  * between two slices, however many connections are busy.
  */
 
-export type Served = { serve(): void };
+type Served = { serve(): void };
 
 const sliceMs = 10;
 /** After a slice that one request has stretched beyond this, the next one waits for as long. */

@@ -13,7 +13,7 @@ export type LogFile = {
 };
 
 /** `at`: the offset in the file. */
-export type LogItem = { readonly at: number } & (
+type LogItem = { readonly at: number } & (
   | { readonly kind: 'record'; readonly content: Buffer }
   /** The server stopped while it wrote its last record, which it has therefore not acknowledged. */
   | { readonly kind: 'torn' }

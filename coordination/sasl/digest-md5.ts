@@ -4,7 +4,7 @@
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 
-export type DigestService = { readonly realm: string; readonly uri: string };
+type DigestService = { readonly realm: string; readonly uri: string };
 
 /** Every ZooKeeper has these names, whatever its host. */
 export const zookeeperService: DigestService = {
@@ -12,7 +12,7 @@ export const zookeeperService: DigestService = {
   uri: 'zookeeper/zk-sasl-md5',
 };
 
-export const firstNonceCount = '00000001';
+const firstNonceCount = '00000001';
 /** RFC 2831 §2.1.2. */
 const tokenBytesMax = 4_096;
 
@@ -37,16 +37,16 @@ export function parseDirectives(token: Buffer): Map<string, string> | undefined 
   }
 }
 
-export const toUtf8Blob = (text: string): string => Buffer.from(text).toString('latin1');
+const toUtf8Blob = (text: string): string => Buffer.from(text).toString('latin1');
 
 /** The RFC hashes a text in ISO 8859-1 if that is possible. Java does so; Python's library does not. */
-export const toLatin1IfPossible = (text: string): string =>
+const toLatin1IfPossible = (text: string): string =>
   /[\u0100-\uffff]/.test(text) ? toUtf8Blob(text) : text;
 
 const md5 = (blob: string, encoding: 'hex' | 'binary' = 'hex'): string =>
   createHash('md5').update(blob, 'latin1').digest(encoding);
 
-export type DigestExchange = DigestService & {
+type DigestExchange = DigestService & {
   readonly user: string;
   readonly password: string;
   readonly nonce: string;
@@ -55,7 +55,7 @@ export type DigestExchange = DigestService & {
 };
 
 /** The values with which the client, and then the server, show that they know the password. */
-export function computeProofs(exchange: DigestExchange): { client: string; server: string } {
+function computeProofs(exchange: DigestExchange): { client: string; server: string } {
   const { user, realm, password, nonce, cnonce, authzid, uri } = exchange;
   const secret = md5(`${user}:${realm}:${password}`, 'binary');
   const key = md5(`${secret}:${nonce}:${cnonce}${authzid === undefined ? '' : `:${authzid}`}`);
@@ -64,7 +64,7 @@ export function computeProofs(exchange: DigestExchange): { client: string; serve
   return { client: sign('AUTHENTICATE'), server: sign('') };
 }
 
-export type DigestVerdict =
+type DigestVerdict =
   | { readonly kind: 'proven'; readonly user: string; readonly token: Buffer }
   | { readonly kind: 'failed'; readonly reason: string; readonly user?: string };
 

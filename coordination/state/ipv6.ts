@@ -1,6 +1,6 @@
 /** IPv6 addresses in ACLs and identities, in the forms that ZooKeeper 3.9 accepts and writes. */
 
-export type Ipv6Range = {
+type Ipv6Range = {
   /** Eight numbers of 16 bits. */
   readonly groups: readonly number[];
   /** The number of leading bits that count. */

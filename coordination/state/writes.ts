@@ -26,7 +26,7 @@ import {
   type WriteRequest,
 } from './write-requests.ts';
 
-export type WriteContext = {
+type WriteContext = {
   readonly transaction: Transaction;
   readonly session: Session;
   /** Gets the body of the reply, and nothing if the request fails. */

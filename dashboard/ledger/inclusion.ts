@@ -1,5 +1,6 @@
 /** Checks that the transactions on a page are in the chain: in a verified block, or by their proof. */
 
+import { readContent } from '../../api/formats/envelope-content.ts';
 import type { HeaderJson, ListedTransactionJson, PlaceJson } from '../../api/formats/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import { configsUpTo } from '../../client/light/configs.ts';
@@ -19,7 +20,7 @@ import { parseProof, verifyProof } from '../../proofs/proof.ts';
 import { getBytes } from '../api.ts';
 import { formatCount, plural } from '../format.ts';
 import type { StepResult } from '../steps.ts';
-import { summariseTransaction } from './decode-transaction.ts';
+import { describeIdentity } from './decode-transaction.ts';
 import { describeDoubt, readNewestConfig, type Trust } from './trusted-configs.ts';
 
 /** A page of the list of transactions: the index of its first row, and its length. */
@@ -46,6 +47,12 @@ export function expectSame(
 ): void {
   if (shown !== derived)
     throw new Rejection(reason, `${name} on this page is ${shown}, but the block has ${derived}`);
+}
+
+/** The row that a correct orderer lists for this envelope. */
+function summariseTransaction(bytes: Uint8Array, index: number) {
+  const id = toHex(computeEnvelopeId(crypto.sha256, bytes));
+  return { id, index, ...readContent(bytes, describeIdentity).content };
 }
 
 export function checkRows(rows: ShownRows | undefined, { data }: Block): StepResult {

@@ -3,19 +3,15 @@
  * genesis hash or a trust anchor is trusted. Each value on the page is compared with one derived from verified bytes.
  */
 
+import { describeHeader } from '../../api/formats/header-json.ts';
 import type { BlockJson, HeaderJson } from '../../api/formats/json-types.ts';
 import { fromBase64, fromHex, toHex } from '../../base/text.ts';
 import { HashLinks } from '../../client/light/hash-links.ts';
 import { VerificationError } from '../../client/light/source.ts';
 import { type Block, encodeBlock, hashData, headerHash, parseBlock } from '../../ledger/block.ts';
-import {
-  certificateMetadata,
-  parseCertificate,
-  parseConsenterMetadata,
-} from '../../ledger/certificate.ts';
+import { certificateMetadata, parseCertificate } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { portableCrypto as crypto } from '../../ledger/crypto/portable.ts';
-import { isConfigEnvelope } from '../../ledger/envelope.ts';
 import { describeTolerance } from '../../ledger/fault-model.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import { type Anchor, anchorId, checkUnlinked, findConfigRow } from '../../ledger/verify/anchor.ts';
@@ -210,14 +206,12 @@ function checkCertificate(
   const { config: after }: ChainHead = isGenesis
     ? readGenesis(crypto, bytes).head
     : requireBlock(crypto, anchor, config, bytes);
-  const agreed = parseConsenterMetadata(certificate.consenterMetadata);
-  const isConfig =
-    isGenesis || (block.data.length === 1 && isConfigEnvelope(block.data[0] ?? empty));
-  expectSame('the time', json.time, agreed ? new Date(agreed.timeMs).toISOString() : null);
-  expectSame('the sequence', json.sequence, agreed ? `${agreed.sequence}` : null);
-  expectSame('the kind', json.kind, isConfig ? 'config' : 'transactions');
+  const verified = describeHeader(block.header, json.hash, certificate, config.settings.writers);
+  const isConfig = verified.kind === 'config';
+  for (const name of ['time', 'sequence', 'kind'] as const)
+    expectSame(`the ${name}`, json[name], verified[name]);
   expectSame('the size', json.bytes, `${bytes.length}`);
-  if (!isConfig) expectSame('the rule for writers', json.writers, config.settings.writers);
+  if (!isConfig) expectSame('the rule for writers', json.writers, verified.writers);
   const derived = describeBlock(json, isGenesis ? undefined : config, isConfig ? bytes : undefined);
   if (details !== undefined && JSON.stringify(details) !== JSON.stringify(derived)) {
     throw new Rejection(

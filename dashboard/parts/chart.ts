@@ -2,7 +2,7 @@
 import { type Child, element, h } from '../../api/pages/markup.ts';
 import { formatClock, formatSeconds } from '../format.ts';
 
-export type Series = {
+type Series = {
   readonly name: string;
   /** One for each time of the timeline; null interrupts the line. */
   readonly values: readonly (number | null)[];
@@ -20,7 +20,7 @@ export type Chart = {
 };
 
 /** What all charts of a page share. */
-export type Timeline = {
+type Timeline = {
   /** In seconds since 1970, ascending. */
   readonly times: readonly number[];
   readonly end: number;

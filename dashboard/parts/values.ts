@@ -30,7 +30,7 @@ export function drawIdentity({ mspId, fingerprint }: CreatorJson): Child {
 }
 
 /** `href` is false where there is nothing. Such a link stays in place, so that it keeps the focus. */
-export type PagerLink = readonly [text: string, href: string | false];
+type PagerLink = readonly [text: string, href: string | false];
 
 /** Links to other parts of a list or of the chain. */
 export function drawPager(label: string, ...links: readonly PagerLink[]): Child {

@@ -5,7 +5,7 @@ import { creatorOf, payloadOf } from '../envelope.ts';
 import { equalBytes } from '../protobuf.ts';
 import { nativeStorage } from './native.ts';
 
-export type BlockCreators = {
+type BlockCreators = {
   /** Number of envelopes. */
   readonly count: number;
   /** Views of the data, in the order of their first envelopes. Undefined if there are too many. */

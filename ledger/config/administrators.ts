@@ -58,7 +58,7 @@ export function approvingAdministrators(
 }
 
 /** A member, under the number of its orderer, or an administrator. Any one of its keys acts for it. */
-export type Voter = {
+type Voter = {
   readonly id: number;
   readonly name: string;
   readonly keys: readonly string[];

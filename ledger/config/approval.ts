@@ -61,7 +61,7 @@ function signedBytes(identity: Uint8Array, statement: Uint8Array): Uint8Array {
   return concat([bytesField(proto.SignatureHeader.creator, identity), statement]);
 }
 
-export function encodeApprovals({ statement, approvals }: ApprovedStatement): Uint8Array {
+function encodeApprovals({ statement, approvals }: ApprovedStatement): Uint8Array {
   const signatures = approvals.map(({ identity, signature }) =>
     encodeMessage('ConfigSignature', {
       signatureHeader: bytesField(proto.SignatureHeader.creator, identity),
@@ -75,7 +75,7 @@ export function encodeApprovals({ statement, approvals }: ApprovedStatement): Ui
 export const approvalsMax = 100;
 
 /** Undefined unless the bytes are encoded exactly as `encodeApprovals` encodes them. */
-export function parseApprovals(bytes: Uint8Array): ApprovedStatement | undefined {
+function parseApprovals(bytes: Uint8Array): ApprovedStatement | undefined {
   const reader = new FieldReader(bytes);
   const { configUpdate, signatures } = layouts.ConfigUpdateEnvelope;
   const statement = reader.bytes(configUpdate.number);

@@ -29,7 +29,7 @@ import { encodeFirstBlock } from './genesis.ts';
 
 export type Address = { readonly host: string; readonly port: number };
 
-export type ChannelOrganisation = {
+type ChannelOrganisation = {
   /** Name of its group in the config. */
   readonly name: string;
   readonly mspId: string;

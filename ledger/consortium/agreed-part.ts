@@ -102,7 +102,7 @@ export const isCardOf = (member: Seat['member'], { name, memberKey }: Card): boo
 type Joined = Pick<ConfigContent, 'consenters' | 'writers'>;
 
 /** Takes the own parts from the cards, and else from `current`. Throws an Error if one is missing. */
-export function joinParts(agreed: Agreed, current: NextConfig | undefined): Joined {
+function joinParts(agreed: Agreed, current: NextConfig | undefined): Joined {
   const consenters = agreed.seats.map((seat) => consenterAt(seat, current));
   const own = agreed.seats.flatMap(({ member, isWriter }, position) =>
     isWriter ? ownWriters(consenters[position]!, member) : [],

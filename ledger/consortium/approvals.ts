@@ -16,7 +16,7 @@ import { type ChannelTerms, partFor, type Terms } from './terms.ts';
 export type Approval = { readonly key: string; readonly signature: Uint8Array };
 
 /** One key whose approval matters. A member that changes its key is two parties. */
-export type Party = {
+type Party = {
   readonly name: string;
   readonly key: string;
   /** True if it counts for the quorum. */

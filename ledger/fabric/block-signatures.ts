@@ -14,7 +14,7 @@ import { ConfigError, inContext, Message } from './message.ts';
 import type { SignedData } from './msp/msp.ts';
 import { hasConsenterIdentities } from './raft.ts';
 
-export type PeerVersion = 'v2.5' | 'v3';
+type PeerVersion = 'v2.5' | 'v3';
 
 /** Bounds the time of verifying one block. */
 const signaturesMax = 1_000;

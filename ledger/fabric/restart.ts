@@ -19,7 +19,7 @@ import type { FabricConfig } from './config.ts';
 import { encodeOrdererUpdate } from './config-tree.ts';
 import { openConfigUpdate, openEnvelope, parseConfigUpdate } from './envelopes.ts';
 
-export type NamedRestart = {
+type NamedRestart = {
   /** The consenter. */
   readonly id: number;
   /** 24 random bytes, chosen by the consenter for this restart. */
@@ -28,7 +28,7 @@ export type NamedRestart = {
   readonly epoch: string;
 };
 
-export type ReadRestart = NamedRestart & {
+type ReadRestart = NamedRestart & {
   /** Of the update's envelope. */
   readonly payload: Uint8Array;
   readonly signature: Uint8Array;

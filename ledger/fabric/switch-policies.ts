@@ -14,7 +14,7 @@ export const switchPolicyNames = {
   hardened: 'VerbatimHardened',
 } as const;
 
-export type PolicySwitch = keyof typeof switchPolicyNames;
+type PolicySwitch = keyof typeof switchPolicyNames;
 export const policySwitches = Object.keys(switchPolicyNames) as PolicySwitch[];
 
 export const switchPolicy = (isOn: boolean): Policy => metaPolicy('ANY', String(isOn));

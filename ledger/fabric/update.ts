@@ -35,7 +35,7 @@ import type { Msp } from './msp/msp.ts';
 import { checkRaftConfig, checkRaftIdentities } from './raft-rules.ts';
 import { checkSwitchesKept } from './switch-policies.ts';
 
-export type UpdateFailure = {
+type UpdateFailure = {
   readonly kind: 'rejected';
   /**
    * BAD_REQUEST; FORBIDDEN if the orderer that wrapped the config may not write; SERVICE_UNAVAILABLE
@@ -118,7 +118,7 @@ function rejection(status: UpdateFailure['status'], error: unknown): UpdateFailu
   return { kind: 'rejected', status, why: error.message };
 }
 
-export type WrapOptions = {
+type WrapOptions = {
   readonly channel: string;
   /** common.Config, as `proposeUpdate` returned it. */
   readonly config: Uint8Array;

@@ -199,7 +199,7 @@ export function makeEvidence(
   };
 }
 
-export type EvidenceVerdict =
+type EvidenceVerdict =
   | (Restarted & {
       readonly ok: true;
       readonly consenter: number;

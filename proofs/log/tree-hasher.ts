@@ -13,7 +13,7 @@ import { hashEntries } from '../tiles.ts';
 import { tileBytesOf } from './tree-files.ts';
 
 /** `data`: the encoded common.BlockData of a certified block. */
-export type BlockContent = {
+type BlockContent = {
   readonly block: BlockNumber;
   readonly timeMs: number;
   readonly data: Uint8Array;

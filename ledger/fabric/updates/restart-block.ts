@@ -24,7 +24,7 @@ import { hasSameContent } from '../config-tree.ts';
 import { validateFabricConfig } from './ordered-update.ts';
 
 /** The end of the chain that a restart block continues. */
-export type ChainEnd = {
+type ChainEnd = {
   readonly newestBlock: Block;
   /** The block with the config in force. */
   readonly configBlock: Uint8Array;

@@ -71,7 +71,7 @@ export function isHostName(name: string): boolean {
   return (first === '*' || isLabel(first)) && others.every(isLabel);
 }
 
-export type MailAddress = { readonly local: string; readonly domain: string };
+type MailAddress = { readonly local: string; readonly domain: string };
 
 const quoted = /^"((?:[^"\\\0\t\n\r]|\\[^\0\n\r])*)"@(.*)$/s;
 const atoms = /^((?:\\?[A-Za-z0-9!#$%&'*+\-/=?^_`{|}~.])+)@(.*)$/s;

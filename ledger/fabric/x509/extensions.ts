@@ -9,7 +9,7 @@ import { empty } from '../../protobuf.ts';
 import { type AlternativeNames, readAlternativeNames } from './alternative-names.ts';
 import { type NameConstraints, readNameConstraints } from './name-constraints.ts';
 
-export type PolicyMapping = { readonly issuer: string; readonly subject: string };
+type PolicyMapping = { readonly issuer: string; readonly subject: string };
 
 export type Extensions = Readonly<{
   /** True if the certificate has an unknown extension that is critical. */

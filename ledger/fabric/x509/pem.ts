@@ -4,7 +4,7 @@
  */
 import { fromBase64 } from '../../../base/text.ts';
 
-export type PemBlock = { readonly type: string; readonly bytes: Uint8Array };
+type PemBlock = { readonly type: string; readonly bytes: Uint8Array };
 
 const latin1 = new TextDecoder('latin1');
 const begin = '-----BEGIN ';

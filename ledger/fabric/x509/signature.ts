@@ -21,7 +21,7 @@ const curves: Readonly<Record<string, Curve>> = {
 };
 
 /** The key of a certificate as received. Other algorithms can be read, but not used. */
-export type PublicKeyInfo =
+type PublicKeyInfo =
   | { readonly algorithm: KeyAlgorithm; readonly bytes: Uint8Array }
   | RsaKey
   | { readonly algorithm: 'unsupported' };
@@ -75,7 +75,7 @@ function readRsaKey(der: Uint8Array): RsaKey | undefined {
   return { algorithm: 'rsa', modulus: modulus.subarray(modulus[0] === 0 ? 1 : 0), exponent };
 }
 
-export type SignatureAlgorithm =
+type SignatureAlgorithm =
   | { readonly kind: 'ecdsa' | 'rsa' | 'rsa-pss'; readonly hash: HashAlgorithm }
   | { readonly kind: 'ed25519' | 'unsupported' };
 
