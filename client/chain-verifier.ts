@@ -211,7 +211,7 @@ function compareContents(
 function compare({ number }: HeaderJson, part: unknown, verified: object): void {
   for (const [name, value] of Object.entries(verified)) {
     if (Object(part)[name] !== value)
-      throw new Rejection('forged', `the member ${name} in the JSON of block ${number} is false`);
+      throw new Rejection('forged', `the field ${name} in the JSON of block ${number} is false`);
   }
 }
 
@@ -252,7 +252,7 @@ const listOf = (value: unknown, name: string): readonly unknown[] =>
   Array.isArray(value) ? value : malformed(name);
 
 function malformed(name: string): never {
-  throw new Error(`the member ${name} is missing or malformed`);
+  throw new Error(`the field ${name} is missing or malformed`);
 }
 
 function toVerdict<Verified>(verify: () => Verified): ChainVerdict<Verified> {

@@ -125,13 +125,13 @@ async function compareWithChain(
   const [difference] = differences.sort((x, y) => y.block - x.block);
   if (difference !== undefined && differences.length + shorter.length >= neededCount) {
     const { block } = difference;
-    const what = `the chain differs from the checkpoint in block ${block} or before`;
+    const what = `the chain differs from the log checkpoint in block ${block} or before`;
     return lacking ?? { what, block };
   }
   const extending = longer.filter((_, row) => compared[row] && compared[row].kind !== 'replaced');
   if (shorter.length >= neededCount) {
     const size = Math.max(...shorter.map((each) => each.size));
-    const what = `the chain has ${size} transactions, and the checkpoint had ${earlier.size}`;
+    const what = `the chain has ${size} transactions, and the log checkpoint had ${earlier.size}`;
     return lacking ?? { what };
   }
   if (extending.length < neededCount) {
@@ -178,7 +178,7 @@ function rejectSigners(subject: Subject, isInChain: boolean): HistoryVerdict {
     return invalid('forged', `${what}: it is signed with keys that the chain has never had`);
   return invalid(
     isGenuine(subject) ? 'other-members' : 'unproven',
-    `${what}: a restart may have abandoned the config with its keys. The chain has what it states, so get a new ${kind}`,
+    `${what}: a chain restart may have abandoned the config with its keys. The chain has what it states, so get a new ${kind}`,
   );
 }
 
@@ -239,7 +239,10 @@ function readKept({ sha256 }: Crypto, file: string): Kept {
     const text = restoreCheckpoint(file);
     const checkpoint = parseCheckpoint(text);
     if (checkpoint.size > 0) return { kind: 'checkpoint', text, ...checkpoint };
-    throw new Rejection('forged', 'the checkpoint has the size 0, which no log of a channel has');
+    throw new Rejection(
+      'forged',
+      'the log checkpoint has the size 0, which no log of a channel has',
+    );
   }
   const { inclusion, position, checkpoint: text } = openInclusion(sha256, file);
   const size = inclusion.index + 1;

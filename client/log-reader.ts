@@ -57,7 +57,7 @@ export class LogReader {
       (hasFormerKey(config, root) || isForgeable(config, root))
     )
       throw new RangeError(
-        `the anchor of block ${root.block} shuts out the keys of block ${block}: get a new proof, or use an earlier anchor`,
+        `the trust anchor of block ${root.block} shuts out the keys of block ${block}: get a new proof, or use an earlier trust anchor`,
       );
     return formatPolicy(this.trust.crypto.sha256, configs) ?? throwNotLogged();
   }
@@ -83,7 +83,7 @@ export class LogReader {
         if (!equalBytes(envelope, found.block.envelopes[found.index]!))
           throw rejectedResponse(
             'unproven',
-            'the proof is of a history that a restart has abandoned',
+            'the proof is of a history that a chain restart has abandoned',
           );
       }
       this.#reader.trustedChain.onBlock(block);
@@ -106,7 +106,7 @@ export class LogReader {
    */
   async readWitnessRequest(oldSize: number): Promise<string> {
     if (!Number.isSafeInteger(oldSize) || oldSize < 0)
-      throw new TypeError('the size at the witness must be 0 or a positive whole number');
+      throw new TypeError('the size at the outside witness must be 0 or a positive whole number');
     const { sha256 } = this.trust.crypto;
     // It fails unless enough orderers confirm the config whose members must cosign.
     const configs = await this.readConfigs();
@@ -114,7 +114,7 @@ export class LogReader {
     const later = await this.selectLargest(await this.readCheckpoints(count, oldSize));
     if (oldSize > later.size)
       throw new RangeError(
-        `the witness has ${oldSize} entries, and the log only ${later.size}: a restore has abandoned them, or the witness has accepted a false checkpoint`,
+        `the outside witness has ${oldSize} entries, and the log only ${later.size}: a restore has abandoned them, or the witness has accepted a false checkpoint`,
       );
     const needsProof = oldSize > 0 && oldSize < later.size;
     const proof = needsProof
@@ -127,7 +127,10 @@ export class LogReader {
   #readInclusion(index: number, { size, root }: Checkpoint): Promise<Inclusion> {
     const { sha256 } = this.trust.crypto;
     return this.#reader.askOne(async (turn) => {
-      const falseTiles = rejectedResponse('forged', 'the tiles do not belong to the checkpoint');
+      const falseTiles = rejectedResponse(
+        'forged',
+        'the tiles do not belong to the log checkpoint',
+      );
       const tree = new TiledTree(sha256, size, async (tile) => {
         const hashes = await this.#fetchTile(turn, tile);
         return hashes.length === servedBytesOf(tile) ? hashes : Promise.reject(falseTiles);
@@ -155,7 +158,7 @@ export class LogReader {
       }
     };
     return reader.ask(attempt, {
-      subject: 'that the checkpoint is the latest',
+      subject: 'that the log checkpoint is the latest',
       isEnough: ({ length }) => length >= reader.neededCount,
       isComplete: ({ length }) => length >= count,
     });
@@ -176,7 +179,7 @@ export class LogReader {
       if (extending.length >= this.#reader.witnessCount) return candidate;
     }
     const why = rejectedResponse('unproven', 'too few orderers have the same history', true);
-    throw totalFailure('no checkpoint is confirmed', [why]);
+    throw totalFailure('no log checkpoint is confirmed', [why]);
   }
 
   /** Any orderer may have the tiles: that of the later checkpoint may have pruned them. */
@@ -189,7 +192,7 @@ export class LogReader {
         this.#fetchTile(turn, tile),
       );
       if (result.kind !== 'false-tiles') return result;
-      throw rejectedResponse('forged', 'the tiles do not belong to the checkpoint');
+      throw rejectedResponse('forged', 'the tiles do not belong to the log checkpoint');
     });
   }
 

@@ -48,7 +48,7 @@ export function parsePass(file: string | Uint8Array, nowMs = Date.now()) {
       addresses ? { id, identity, url: addresses.api } : [],
     )
     .sort((a, b) => Number(b.id === ownId) - Number(a.id === ownId));
-  if (listed[0] === undefined) throw new TypeError('the anchor of the pass has no addresses');
+  if (listed[0] === undefined) throw new TypeError('the trust anchor of the pass has no addresses');
   const guard = new AddressGuard(new URL(listed[0].url).hostname.replace(/^\[|\]$/g, ''));
   const credentials = { identity: createKeyIdentity(privateKey, signed), guard };
   const orderers = new Map(

@@ -125,7 +125,7 @@ export class ConfigTree {
     }
     if (config.block === last) return config;
     throw new VerificationError(
-      `block ${last} comes before the trusted config of block ${from.block}: the orderer lags, or its chain is not that of the anchor`,
+      `block ${last} comes before the trusted config of block ${from.block}: the orderer lags, or its chain is not that of the trust anchor`,
     );
   }
 

@@ -87,7 +87,7 @@ export class HashLinks {
     }
     const hashes = followLinks(this.#crypto, headers, fromHex(this.#marks.get(last)!)!);
     if (hashes.length < count)
-      throw new VerificationError(`no hash links lead from block ${first} to the anchor`);
+      throw new VerificationError(`no hash links lead from block ${first} to the trust anchor`);
     return new Map(hashes.map((hash, row) => [first + row, toHex(hash)]));
   }
 }

@@ -89,7 +89,7 @@ export class LightClient<S extends Source = Source> {
       const [hash] = answers.values();
       return (
         hash ??
-        this.#fail(survey, `block ${number} is older than the anchor, and not proved`, errors)
+        this.#fail(survey, `block ${number} is older than the trust anchor, and not proved`, errors)
       );
     });
   }

@@ -192,7 +192,7 @@ export function configFor({ configs }: Anchor, known: AuditedConfig, block: numb
 }
 
 const describeOtherBranch = (block: number): string =>
-  `block ${block} is not in the chain of the anchor: it is forged, or a chain restart has abandoned it`;
+  `block ${block} is not in the chain of the trust anchor: it is forged, or a chain restart has abandoned it`;
 
 /**
  * Call this after the audit of each block. Returns the head without the restarts that the anchor includes, or an

@@ -29,7 +29,7 @@ const events: Readonly<Record<Approvers['kind'], string>> = {
   own: 'Own change',
   administrators: 'Approved',
   'new-epoch': 'New epoch, requested',
-  restart: 'Restart, signed',
+  restart: 'Chain restart, signed',
 };
 
 /** The newest changes, oldest first. A mere new epoch is no change. */

@@ -285,6 +285,6 @@ function findDifference(expected: unknown, actual: unknown, path: string): strin
   if (Array.isArray(expected)) return path;
   // A database or a person may have added it in good faith, but a reader would take it for verified.
   throw new Error(
-    `${path} has the member ${JSON.stringify(added.slice(0, 40))}, which no signature covers: remove it`,
+    `${path} has the field ${JSON.stringify(added.slice(0, 40))}, which no signature covers: remove it`,
   );
 }

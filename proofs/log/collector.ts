@@ -133,7 +133,7 @@ export function createCollector(
     if (!isComplete(round)) {
       const { quorum } = membership.config.faultModel;
       return unavailable(
-        `${round.signatures.size} orderers have cosigned the checkpoint, and ${quorum} must.`,
+        `${round.signatures.size} orderers have cosigned the log checkpoint, and ${quorum} must.`,
       );
     }
     const signed = await sign(round);

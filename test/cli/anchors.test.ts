@@ -41,7 +41,7 @@ const byAdministrator = start
   .restart({ consenters: members.slice(3) })
   .extend();
 const restarts = [{ block: 2, signers: ['the administrator'], newOrderers: [5, 6, 7] }];
-const otherChain = /not in .* the anchor/;
+const otherChain = /not in .* the trust anchor/;
 const tooOld = /older than .*anchor/;
 
 const receiptOf = ({ blocks, genesis }: TwinChain, number = blocks.length - 1) =>

@@ -136,7 +136,7 @@ t.test('verify: names a file that is packed, wrapped or of another kind', async 
   const anchor = Buffer.from(anchorOf(restored.blocks)).toString();
   const cases = [
     ['receipt', gzipSync(receipt), /given is compressed/],
-    ['receipt', JSON.stringify({ ...receiptOf(lost), _id: 7 }), /member "_id"/],
+    ['receipt', JSON.stringify({ ...receiptOf(lost), _id: 7 }), /field "_id"/],
     ['receipt', anchor, /given is an anchor/],
     ['receipt', restored.blocks[1]!, /given is a block/],
     ['block', receipt, /given is a receipt/],

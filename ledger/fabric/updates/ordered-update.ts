@@ -85,7 +85,10 @@ export function validateFabricConfig(
   if (config.kind !== 'fabric')
     return rejection('config-invalid', 'the Orderer group would have no organisation');
   if (current.settings.strictBlocks && isRestartOfOtherEpoch(current, headers.data))
-    return rejection('config-unauthorised', 'the restart was requested for another chain or epoch');
+    return rejection(
+      'config-unauthorised',
+      'the new epoch was requested for another chain or epoch',
+    );
   return { kind: 'update', config };
 }
 
