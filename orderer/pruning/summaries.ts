@@ -26,7 +26,7 @@ import {
   readSummaryFile,
   writeSummaryFile,
 } from './summary-file.ts';
-import { type SigningPort, SummarySigning } from './summary-signing.ts';
+import { SummarySigning } from './summary-signing.ts';
 
 type Source = PrunedSource & { close(): void };
 
@@ -52,7 +52,7 @@ const firstFetchAttempt = 4;
 const requestTimeoutMs = 5_000;
 const reportIntervalMs = 60_000;
 
-export class Summaries implements SigningPort {
+export class Summaries {
   readonly #dependencies: SummariesDependencies;
   readonly #waits: Waits;
   readonly #onKept = new Set<() => void>();

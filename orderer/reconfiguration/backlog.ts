@@ -10,13 +10,8 @@ import type { Channel } from '../channel/channel.ts';
 import { type ConsensusStatus, type PeerStatus, reachedByOthers } from '../consensus/status.ts';
 import type { ReplicaId, Sequence } from '../consensus/types.ts';
 import { FreshClaims } from '../deliver/fresh-claims.ts';
-import type { Environment } from './environment.ts';
+import type { ChannelEnvironment, Environment } from './environment.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
-
-export type BacklogDependencies = FollowerIndexDependencies & {
-  /** The channel in the running epoch. */
-  channel(): Channel;
-};
 
 /** An idle orderer sends its status every 2.5 s. */
 const silenceMsMax = 10_000;
@@ -24,7 +19,7 @@ const silenceMsMax = 10_000;
 const tickGapMsMax = 1_000;
 
 export class Backlog {
-  readonly #dependencies: BacklogDependencies;
+  readonly #dependencies: ChannelEnvironment;
   readonly #followerIndexes = new WeakMap<Channel, FollowerIndex>();
   /** Set once the others have answered after the start. */
   #hasBlocksOfStart: (() => boolean) | undefined;
@@ -35,7 +30,7 @@ export class Backlog {
   /** By peer: its newest status, and the time since that arrived. */
   #statuses: { readonly status: PeerStatus | undefined; silentMs: number }[] = [];
 
-  constructor(dependencies: BacklogDependencies) {
+  constructor(dependencies: ChannelEnvironment) {
     this.#dependencies = dependencies;
   }
 

@@ -10,6 +10,7 @@ import type { Channel } from '../channel/channel.ts';
 import type { ChannelDependencies, NodeOptions } from '../channel/dependencies.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { timedCosignatureProtocolMin } from '../encoding/protocol-versions.ts';
+import type { ConfigHistory } from '../epoch/config-history.ts';
 import { type Epoch, envelopeRuleOf } from '../epoch/epoch.ts';
 import type { SelectProtocol } from '../epoch/select-protocol.ts';
 import type { OrdererSigner } from '../signing/orderer-signer.ts';
@@ -71,6 +72,13 @@ export type Environment = Omit<
       | ((epoch: Epoch, self: ReplicaId, configs: readonly ChannelConfig[]) => void)
       | undefined;
   };
+
+/** What `EpochManager` gives to the parts that last through all epochs. */
+export type ChannelEnvironment = Environment & {
+  readonly configs: ConfigHistory;
+  /** The channel in the running epoch. */
+  channel(): Channel;
+};
 
 type EpochParts = Pick<NodeOptions, 'self'> &
   Pick<ChannelDependencies, 'signer' | 'scanner' | 'transport' | 'signatureVerifiers'>;

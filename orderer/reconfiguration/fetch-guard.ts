@@ -19,36 +19,21 @@
  *
  * Abandoned blocks could also arrive as decisions or in a state transfer. `isEpochInDoubt` closes those ways.
  */
+
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store-interface.ts';
-import type { Channel } from '../channel/channel.ts';
-import type { ConfigHistory } from '../epoch/config-history.ts';
 import { type Anchor, AnchorSearch, readHeaders } from './anchor-search.ts';
 import type { RemoteChain } from './chain-follower.ts';
-import type { Environment } from './environment.ts';
+import type { ChannelEnvironment } from './environment.ts';
 import { countReportedVoters } from './observer-mode.ts';
 
 type FetchedBlock = Pick<NewBlock, 'number' | 'headerHash'>;
 
-export type FetchGuardDependencies = Pick<
-  Environment,
-  | 'remoteChains'
-  | 'crypto'
-  | 'store'
-  | 'log'
-  | 'timers'
-  | 'random'
-  | 'isSelf'
-  | 'signer'
-  | 'anchored'
-> & {
-  readonly configs: ConfigHistory;
-  /** The channel in the running epoch. */
-  channel(): Channel;
+type FetchGuardDependencies = ChannelEnvironment & {
   /** The hash of the block with this number that this orderer has signed or expects in a restart. */
   promisedHash(number: number): Uint8Array | undefined;
   /** Blocks that were confirmed and are not appended yet must be dropped. */

@@ -8,6 +8,7 @@
  * `fabric/channels/restart-block.ts`), and votes no more in the old epoch. Then the block is appended, by
  * `append` or as a copy from another orderer. An orderer that does not run needs no rounds (`restart-blocks.ts`).
  */
+
 import { toHex } from '../../base/text.ts';
 import {
   type Block,
@@ -25,23 +26,18 @@ import {
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
-import type { Channel } from '../channel/channel.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import { BlockKeeper } from '../restart/block-keeper.ts';
-import type { Services } from '../services/services.ts';
+import type { ChannelEnvironment } from './environment.ts';
 import type { FetchGuard } from './fetch-guard.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
 import type { OwnCounter } from './own-counter.ts';
 import { appendRestartBlocks, notARestart } from './restart-blocks.ts';
 
-export type OperatorRestartDependencies = Pick<
-  Services,
-  'crypto' | 'configs' | 'store' | 'log' | 'random' | 'clock'
-> & {
+type OperatorRestartDependencies = ChannelEnvironment & {
   readonly counter: OwnCounter;
   readonly fetchGuard: FetchGuard;
-  /** The channel in the running epoch. */
-  channel(): Channel;
+
   /** Ends the votes of this orderer in the running epoch. */
   abstain(): void;
 };

@@ -4,6 +4,7 @@
  * blocks of a download are examined, too: once one is in the ledger, no later start would take it for forgotten.
  * The own ledger is examined at the start: if it has such a block, the journal has lost its end.
  */
+
 import { attempt } from '../../base/attempt.ts';
 import {
   isOwnCertificate,
@@ -15,26 +16,11 @@ import { type ChannelConfig, isOwnBlock } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { concat } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store-interface.ts';
-import type { Channel } from '../channel/channel.ts';
 import { versionGateOf } from '../encoding/protocol-versions.ts';
-import type { ConfigHistory } from '../epoch/config-history.ts';
-import type { Environment } from './environment.ts';
+import type { ChannelEnvironment } from './environment.ts';
 import { HistoryCheck, type HistoryCheckDependencies, isForgotten } from './history-check.ts';
 
-export type RollbackGuardDependencies = Pick<
-  Environment,
-  | 'remoteChains'
-  | 'crypto'
-  | 'store'
-  | 'log'
-  | 'mayBeSnapshot'
-  | 'hasEarlierJournal'
-  | 'isSelf'
-  | 'signer'
-> & {
-  readonly configs: ConfigHistory;
-  /** The channel in the running epoch. */
-  channel(): Channel;
+type RollbackGuardDependencies = ChannelEnvironment & {
   /** The check has ended. A fetched block can still reveal an old copy later. */
   onDone(isOldCopy: boolean): void;
 };

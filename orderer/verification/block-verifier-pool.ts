@@ -12,17 +12,7 @@ import { createBlockWork, transferableBuffers } from './block-work.ts';
 import { Verifiers } from './verifiers.ts';
 
 /** Interface for the stages. Tests and simulations have other implementations. */
-export interface BlockVerifier {
-  /**
-   * Verifies consecutive blocks, of which `from` is the first number and `config` the config in
-   * force there. The buffers are transferred: the caller must not use them afterwards.
-   */
-  verify(
-    config: ChannelConfig,
-    from: BlockNumber,
-    run: readonly Uint8Array[],
-  ): Promise<VerifiedBlocks>;
-}
+export type BlockVerifier = Pick<BlockVerifierPool, 'verify'>;
 
 /** Leaves cores to other processes. */
 const threadsMax = Math.min(4, budget.verifierThreads);
@@ -38,7 +28,7 @@ export function busyBlockCount(threads: number, cores: number): number {
   return threads + 1 < cores ? 1 : lastCoreBlocksMin;
 }
 
-export class BlockVerifierPool implements BlockVerifier {
+export class BlockVerifierPool {
   readonly #verifiers = new Verifiers({
     createWork: createBlockWork,
     module: new URL('./block-verifier-worker.js', import.meta.url),
@@ -47,7 +37,10 @@ export class BlockVerifierPool implements BlockVerifier {
   readonly #configIds = new WeakMap<ChannelConfig, number>();
   #configCount = 0;
 
-  /** Rejects if the verifier fails. */
+  /**
+   * Verifies consecutive blocks, of which `from` is the first number and `config` the config in force there.
+   * The buffers are transferred: the caller must not use them afterwards. Rejects if the verifier fails.
+   */
   async verify(
     config: ChannelConfig,
     from: BlockNumber,
