@@ -1,8 +1,7 @@
 /** Fetches blocks from another orderer, by frames of the transport's control lane. */
 
 import { empty } from '../../ledger/protobuf.ts';
-import type { Trace } from '../consensus/trace.ts';
-import type { ReplicaId } from '../consensus/types.ts';
+import type { ReplicaId, Trace } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Transport } from '../transport/transport.ts';

@@ -4,6 +4,7 @@
  * from a device, or a tick. Each ends in `turn`, which does the work that it has made possible: advance, seal, write,
  * flush.
  */
+
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { NewBlock } from '../../ledger/store-interface.ts';
@@ -13,10 +14,12 @@ import type { CarrierWatch } from '../admission/carrier-watch.ts';
 import type { EnvelopePool } from '../admission/envelope-pool.ts';
 import type { DecidedBlock } from '../blocks/assembler.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
+import { readSignatures } from '../blocks/signature-frames.ts';
 import type { ConsensusStatus, PeerStatus } from '../consensus/status.ts';
 import type { Digest } from '../consensus/types.ts';
 import type { DeliverService } from '../deliver/deliver.ts';
 import { ReadIndex } from '../deliver/read-index.ts';
+import { frameKinds, logFrameKind } from '../encoding/frame-kinds.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
@@ -24,7 +27,6 @@ import type { Services } from '../services/services.ts';
 import type { OrdererSigner } from '../signing/orderer-signer.ts';
 import type { PayloadRecord, PeerId, Receiver, Transport } from '../transport/transport.ts';
 import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
-import { dispatchFrame } from './dispatch-frame.ts';
 import { Stages } from './stages.ts';
 import { needsTicks, tickStages } from './ticks.ts';
 
@@ -153,9 +155,41 @@ export class Channel implements Receiver {
 
   onFrame(peer: PeerId, kind: number, bytes: Uint8Array): void {
     const isWellFormed =
-      this.readIndex.onFrame(peer, kind, bytes) ??
-      dispatchFrame(this.#stages, this.#dependencies, peer, kind, bytes);
+      this.readIndex.onFrame(peer, kind, bytes) ?? this.#dispatchFrame(peer, kind, bytes);
     if (!isWellFormed) this.#stages.peers.ban(peer, `malformed-frame-${kind}`);
+  }
+
+  /** Passes a frame to the stage that handles its kind. False if no correct orderer would send it. */
+  #dispatchFrame(peer: PeerId, kind: number, bytes: Uint8Array): boolean {
+    const { payload, blocks, peers, catchUp, replica } = this.#stages;
+    const { store, epoch, onLogFrame, onSummaryFrame } = this.#dependencies;
+    switch (kind) {
+      case frameKinds.payloadRequest:
+      case frameKinds.payloadResponse:
+        return payload.onFrame(peer, kind, bytes);
+      case frameKinds.blockSignature: {
+        const outcome = blocks.certification.onSignature(peer, bytes);
+        // The peer lacks the certificate of a block that is in this ledger.
+        if (outcome === 'request') {
+          const request = Uint8Array.from(bytes);
+          catchUp.serve(peer, kind, () => readSignatures(request, store, epoch.config.consenters));
+        }
+        return outcome !== 'malformed';
+      }
+      case frameKinds.signatureDemand:
+        return blocks.certification.demand.onFrame(peer, bytes);
+      case frameKinds.echo:
+        return replica.roundTimer.onFrame(peer, bytes);
+      case frameKinds.statement:
+        return peers.equivocationDetector.onStatementFrame(peer, bytes);
+      case logFrameKind:
+        return onLogFrame(peer, bytes);
+      case frameKinds.summary:
+        return onSummaryFrame(peer, bytes);
+      default:
+        // Catch-up returns undefined for a kind that is not its own. All remaining kinds are the protocol's.
+        return catchUp.onFrame(peer, kind, bytes) ?? replica.onFrame(peer, kind, bytes);
+    }
   }
 
   /** Called every tick while `isBusy`, and at longer intervals otherwise. It is late by `missedTicks`. */

@@ -3,8 +3,7 @@
 import { counterKeyOf } from '../../ledger/verify/evidence.ts';
 import { ChannelState } from '../blocks/channel-state.ts';
 import type { CounterStart } from '../consensus/interface.ts';
-import type { Trace } from '../consensus/trace.ts';
-import type { CheckpointCertificate } from '../consensus/types.ts';
+import type { CheckpointCertificate, Trace } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import { codecContext, counterEpochOf } from '../epoch/epoch.ts';
 import { firstViewOf } from '../epoch/restart-pace.ts';

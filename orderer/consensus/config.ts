@@ -1,8 +1,7 @@
 /** What a protocol is told about its channel: the fault model, limits, and local timing. */
 
 import type { FaultModel } from '../../ledger/fault-model.ts';
-import type { Trace } from './trace.ts';
-import type { ReplicaId, View } from './types.ts';
+import type { ReplicaId, Trace, View } from './types.ts';
 
 /** All replicas of a channel must have the same values, except `self` and those marked as local. */
 export type ReplicaConfig = FaultModel & {

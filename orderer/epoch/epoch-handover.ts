@@ -5,8 +5,7 @@
  */
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
-import type { Trace } from '../consensus/trace.ts';
-import type { ReplicaId } from '../consensus/types.ts';
+import type { ReplicaId, Trace } from '../consensus/types.ts';
 
 const handoverTimeoutTicks = 20;
 

@@ -3,15 +3,16 @@
  * wait, so that a renewed certificate can be checked just before its first use. The rules here name a
  * fault with its remedy, and include those of stricter clients than Node. A handshake finds the others.
  */
+
 import { X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import { nodeCertificates } from '../../ledger/crypto/node.ts';
+import { DerReader } from '../../ledger/der.ts';
 import { parseDeferringKey } from '../../ledger/fabric/x509/certificate.ts';
 import { keyPurposes } from '../../ledger/fabric/x509/chain.ts';
 import { type Extensions, noExtensions } from '../../ledger/fabric/x509/extensions.ts';
 import { findForbiddenName } from '../../ledger/fabric/x509/name-constraints.ts';
 import { tryHandshake } from './trial-handshake.ts';
-import { findWeakKey, hasWeakSignature } from './weak-algorithms.ts';
 
 export type CertificateUse = {
   readonly purposes: readonly (keyof typeof keyPurposes)[];
@@ -179,6 +180,35 @@ function algorithmFaults(path: Chain): Fault[] {
     if (!hasWeakSignature(certificate) || isSelfSigned(certificate)) return [];
     return [[`signature ${position}`, `${name} is signed with SHA-1 or MD5, which clients reject`]];
   });
+}
+
+// Node accepts some keys and signatures in a certificate that browsers, Go or Java do not.
+const rsaBitsMin = 2_048;
+/** The curves of TLS 1.3. */
+const curves = ['prime256v1', 'secp384r1', 'secp521r1'];
+
+/** Describes the key of the certificate; undefined if clients accept it. */
+function findWeakKey({ publicKey }: X509Certificate): string | undefined {
+  const { asymmetricKeyType: type, asymmetricKeyDetails: details } = publicKey;
+  const { modulusLength = 0, namedCurve = 'a curve without a name' } = details ?? {};
+  if (type === 'rsa')
+    return modulusLength < rsaBitsMin ? `an RSA key of ${modulusLength} bits` : undefined;
+  if (type === 'ec') return curves.includes(namedCurve) ? undefined : `a key on ${namedCurve}`;
+  return type === 'ed25519' ? undefined : `a key of the type ${type}`;
+}
+
+/** RSA with MD5, and RSA, DSA and ECDSA with SHA-1. */
+const weakSignatures = [
+  '1.2.840.113549.1.1.4',
+  '1.2.840.113549.1.1.5',
+  '1.2.840.10040.4.3',
+  '1.2.840.10045.4.1',
+];
+
+function hasWeakSignature({ raw }: X509Certificate): boolean {
+  const certificate = new DerReader(raw).enter();
+  certificate?.readElement(); // the signed part
+  return weakSignatures.includes(certificate?.enter()?.readObjectIdentifier() ?? '');
 }
 
 function hostFaults(certificate: X509Certificate, host: string): Fault[] {

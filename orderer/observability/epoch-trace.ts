@@ -4,7 +4,7 @@
  * the last one about the same sequence, view or block is left out.
  */
 import type { Consenter } from '../../ledger/config/membership.ts';
-import type { Trace } from '../consensus/trace.ts';
+import type { Trace } from '../consensus/types.ts';
 import type { Log } from './log.ts';
 
 /** Sequences, views and blocks of which the last line is remembered. */

@@ -9,8 +9,7 @@
  */
 
 import { comesBefore } from '../consensus/references.ts';
-import type { Trace } from '../consensus/trace.ts';
-import type { BatchId, Digest, Reference, ReplicaId } from '../consensus/types.ts';
+import type { BatchId, Digest, Reference, ReplicaId, Trace } from '../consensus/types.ts';
 import type { PayloadOptions } from './port.ts';
 import { ResponseTimes } from './response-times.ts';
 

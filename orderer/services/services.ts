@@ -5,7 +5,7 @@
 import type { BulkOperations, Columns, Scanner } from '../../ledger/bulk/bulk.ts';
 import type { Crypto, verifyEach } from '../../ledger/crypto-interface.ts';
 import type { OnProgress, Store } from '../../ledger/store-interface.ts';
-import type { Trace } from '../consensus/trace.ts';
+import type { Trace } from '../consensus/types.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';
 import type { Journal } from '../journal/journal.ts';
 import type { Log } from '../observability/log.ts';

@@ -10,15 +10,19 @@
  * no block and change no view, and the others would count on it. So it has no connections until the device is back.
  */
 
-import type { ConnectionId, Device, DisconnectReason } from '../../rdma-binding/interface.ts';
-import { Dialer } from './dialer.ts';
+import type {
+  ConnectionId,
+  Device,
+  DisconnectReason,
+  Halvings,
+} from '../../rdma-binding/interface.ts';
+import { Dialer, type DialRoute } from './dialer.ts';
 import type { LinkSizes } from './link-sizes.ts';
 import type { LinkSize } from './memory-budget.ts';
-import { banMs, banMsMax, Peer, retryMs } from './peer.ts';
 import { type ConnectionVersion, PendingConnections } from './pending-connections.ts';
 import type { RdmaSettings } from './rdma-options.ts';
 import type { RendezvousTokens } from './rendezvous.ts';
-import type { PeerId, PeerInfo } from './transport.ts';
+import { type PeerId, type PeerInfo, unknownPeer } from './transport.ts';
 
 /** A connection that lasts for less counts as a short one, and the delay before the next grows. */
 const stableAfterMs = 1000;
@@ -29,6 +33,50 @@ const logIntervalHeartbeats = 20;
 
 /** Any other reason means that the peer violated the protocol. */
 const normalReasons: readonly DisconnectReason[] = ['none', 'hangUp', 'silence'];
+
+/** The delays before a peer is dialled again. */
+const retryMsMin = 10;
+const retryMsMax = 2000;
+const banMsMin = 1000;
+const banMsMax = 600_000;
+
+class Peer {
+  readonly id: PeerId;
+  /** 0 while not connected. */
+  connectionId: ConnectionId = 0;
+  /** Outgoing connection whose handshake is not complete, or 0. */
+  pendingDial: ConnectionId = 0;
+  /** The route of `pendingDial`, and those to try if it fails. */
+  routes: readonly DialRoute[] = [];
+  /** True if an attempt to connect waits until the connection is needed. */
+  isDeferred = false;
+  /** True if the peer has dialled the last connection, and so knows the address of this orderer. */
+  hasDialled = false;
+  retryTimer: NodeJS.Timeout | undefined;
+  connectedAt = 0;
+  /** How often the rings of the connection are halved. */
+  halvings: Halvings = 0;
+  /** Consecutive failures, from which the delays are computed. */
+  failedDials = 0;
+  shortConnections = 0;
+  violations = 0;
+  /** The version of the last connection, and why the last attempt to connect failed. */
+  info: PeerInfo = unknownPeer;
+  /** Handshakes of this peer are rejected before this time. */
+  blockedUntil = 0;
+
+  constructor(id: PeerId) {
+    this.id = id;
+  }
+}
+
+function retryMs(failures: number): number {
+  return Math.min(retryMsMin * 2 ** failures, retryMsMax);
+}
+
+function banMs(violations: number): number {
+  return Math.min(banMsMin * 4 ** violations, banMsMax);
+}
 
 export type ConnectionEvents = {
   onConnected(peer: PeerId, connectionId: ConnectionId, rendezvousTokens: RendezvousTokens): void;

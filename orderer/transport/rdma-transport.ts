@@ -30,7 +30,6 @@ import { Listener } from './listener.ts';
 import type { MemoryClaim } from './memory-claims.ts';
 import { NicMonitor } from './nic-monitor.ts';
 import { OtherPeers, type OutgoingRecord } from './other-peers.ts';
-import { PeerState } from './peer-state.ts';
 import { type RdmaOptions, type RdmaSettings, withDefaults } from './rdma-options.ts';
 import { RendezvousBuffer, type RendezvousTokens, rendezvousBytesMin } from './rendezvous.ts';
 import {
@@ -49,6 +48,28 @@ const noRoom = 'the peer has no room for it';
 
 export function rdmaTransport(options: RdmaOptions): Transport {
   return new RdmaTransport(withDefaults(options));
+}
+
+/** What the transport keeps of each peer, connected or not. */
+class PeerState {
+  /** This orderer's registers at the peer, written again after a reconnect. */
+  readonly registers: Uint8Array;
+  readonly isRegisterWritten: Uint8Array;
+  frameWriter: FrameWriter | undefined;
+  frameReader = new FrameReader();
+  rendezvous: RendezvousBuffer | undefined;
+  /** True if the receiver was last told that the peer is connected. */
+  isReportedConnected = false;
+
+  constructor(registerCount: number) {
+    this.registers = new Uint8Array(registerCount * registerBytes);
+    this.isRegisterWritten = new Uint8Array(registerCount);
+  }
+
+  keepRegister(register: number, bytes: Uint8Array): void {
+    this.registers.set(bytes, register * registerBytes);
+    this.isRegisterWritten[register] = 1;
+  }
 }
 
 const hasQueuedFrames = ({ frameWriter }: PeerState): boolean => frameWriter?.hasQueue === true;

@@ -110,3 +110,19 @@ export interface Transport {
   counters(): Readonly<Record<string, number>>;
   close(): Promise<void>;
 }
+
+/** A transport without peers, for an orderer that is not a consenter of the channel. */
+export const nullTransport: Transport = {
+  name: 'none',
+  start: async () => {},
+  isConnected: () => false,
+  peerInfo: () => unknownPeer,
+  broadcastPayload: () => {},
+  sendProposal: () => false,
+  writeRegister: () => {},
+  send: () => false,
+  flush: () => {},
+  ban: () => {},
+  counters: () => ({}),
+  close: async () => {},
+};

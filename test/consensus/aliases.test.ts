@@ -1,6 +1,6 @@
 /** An alias is a reference with the digest of a batch, and another origin, incarnation, number or size. */
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
+import { initialState } from '../../orderer/consensus/pbft/restore.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { dropBatches, findMissing } from '../../orderer/consensus/shared/batch-pool.ts';
 import { batch, config, genesis } from './fixtures.ts';

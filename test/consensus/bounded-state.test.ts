@@ -1,7 +1,7 @@
 /** The memory for received messages is bounded, whatever a Byzantine replica sends (I19, B33). */
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { Message } from '../../orderer/consensus/pbft/message.ts';
+import { initialState } from '../../orderer/consensus/pbft/restore.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { batch, config, countValues, genesis } from './fixtures.ts';
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
+import { initialState } from '../../orderer/consensus/pbft/restore.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { config } from './fixtures.ts';
 

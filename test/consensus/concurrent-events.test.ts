@@ -5,9 +5,8 @@
 
 import t from 'tap';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import type { Input } from '../../orderer/consensus/pbft/effect.ts';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
-import type { Message } from '../../orderer/consensus/pbft/message.ts';
+import type { Input, Message } from '../../orderer/consensus/pbft/message.ts';
+import { initialState } from '../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import type { CheckpointCertificate, Reference } from '../../orderer/consensus/types.ts';

@@ -1,8 +1,7 @@
 /** What a fast decision needs, and how it survives a view change, also where n is not four. */
 import t from 'tap';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import type { Effect } from '../../orderer/consensus/pbft/effect.ts';
-import type { ViewChange } from '../../orderer/consensus/pbft/message.ts';
+import type { Effect, ViewChange } from '../../orderer/consensus/pbft/message.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { startViewChange } from '../../orderer/consensus/pbft/view-change.ts';
 import { computeViewStart } from '../../orderer/consensus/pbft/view-start.ts';

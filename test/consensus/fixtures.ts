@@ -1,7 +1,7 @@
 /** Configuration and messages for unit tests of one replica among four. */
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import type { Effect } from '../../orderer/consensus/effect.ts';
-import type { CoreConfig } from '../../orderer/consensus/pbft/config.ts';
+import type { CoreConfig } from '../../orderer/consensus/pbft/state.ts';
 import type { Status } from '../../orderer/consensus/shared/message.ts';
 import type {
   CheckpointCertificate,

@@ -1,6 +1,6 @@
 /** What a replica has decided can be rebuilt from its journal, for an operator's restart. */
 import t from 'tap';
-import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
+import type { CoreRecord } from '../../orderer/consensus/pbft/message.ts';
 import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
 import { proposalDigest } from '../../orderer/consensus/shared/wire/proposals.ts';
 import { twoPhase } from '../../orderer/consensus/two-phase/two-phase.ts';

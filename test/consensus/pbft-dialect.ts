@@ -6,8 +6,13 @@
  *   choose 1 null                   replica 1 forges the choices of its next new-views
  */
 import type { ReplicaConfig } from '../../orderer/consensus/config.ts';
-import type { CoreRecord, Effect } from '../../orderer/consensus/pbft/effect.ts';
-import type { Message, NewView, ViewChange } from '../../orderer/consensus/pbft/message.ts';
+import type {
+  CoreRecord,
+  Effect,
+  Message,
+  NewView,
+  ViewChange,
+} from '../../orderer/consensus/pbft/message.ts';
 import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';

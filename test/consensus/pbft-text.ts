@@ -1,6 +1,10 @@
 /** Messages and records as the lines of a transcript, and forged messages from such lines. */
-import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
-import type { Entry, Message, ViewChange } from '../../orderer/consensus/pbft/message.ts';
+import type {
+  CoreRecord,
+  Entry,
+  Message,
+  ViewChange,
+} from '../../orderer/consensus/pbft/message.ts';
 import type { CheckpointCertificate, ReplicaId } from '../../orderer/consensus/types.ts';
 import { proposalOf } from './readable-digests.ts';
 import { describeShared } from './transcript-dialect.ts';

@@ -1,7 +1,7 @@
 /** The time of a proposal when one clock is wrong or Byzantine. */
 import t from 'tap';
-import type { Input } from '../../orderer/consensus/pbft/effect.ts';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
+import type { Input } from '../../orderer/consensus/pbft/message.ts';
+import { initialState } from '../../orderer/consensus/pbft/restore.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { hasFreeBatches } from '../../orderer/consensus/shared/batch-pool.ts';
 import { nullProposal } from '../../orderer/consensus/shared/proposing.ts';

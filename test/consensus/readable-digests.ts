@@ -1,6 +1,7 @@
 /** Readable digests of batches (`b/7`) and proposals (`1 [a/1 b/1]`), for tests and transcripts. */
-import type { Digests } from '../../orderer/consensus/pbft/config.ts';
+
 import type { NewView, ViewChange } from '../../orderer/consensus/pbft/message.ts';
+import type { Digests } from '../../orderer/consensus/pbft/state.ts';
 import type { Digest, Proposal, Reference, View } from '../../orderer/consensus/types.ts';
 
 /** `b/7` is batch 7 of replica 1. */

@@ -1,7 +1,6 @@
 /** The state of a replica that is restored from journals in unusual order. */
 import t from 'tap';
-import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
-import type { NewView, ViewChange } from '../../orderer/consensus/pbft/message.ts';
+import type { CoreRecord, NewView, ViewChange } from '../../orderer/consensus/pbft/message.ts';
 import { restore, retainedRecords } from '../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { configOf } from './lockstep/lockstep.ts';

@@ -2,8 +2,7 @@
 
 import t from 'tap';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
-import { restore } from '../../orderer/consensus/pbft/restore.ts';
+import { initialState, restore } from '../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import type { LastReceived, Status } from '../../orderer/consensus/shared/message.ts';

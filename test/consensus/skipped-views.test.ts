@@ -1,6 +1,6 @@
 /** Nothing is ordered in the views that an epoch skips, even if their primary is quicker than all statuses. */
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
+import { initialState } from '../../orderer/consensus/pbft/restore.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { timeoutTicks } from '../../orderer/consensus/shared/primary-watch.ts';
 import { batch, config, genesis, initialStatus } from './fixtures.ts';

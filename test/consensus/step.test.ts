@@ -1,7 +1,7 @@
 /** Malformed or conflicting messages, and states that a correct replica never reaches. */
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { Message } from '../../orderer/consensus/pbft/message.ts';
+import { initialState } from '../../orderer/consensus/pbft/restore.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { batch, config, genesis, reportedFaults } from './fixtures.ts';
 

@@ -1,8 +1,7 @@
 /** View timeouts, and the causes of a suspicion. */
 import t from 'tap';
-import type { Input } from '../../orderer/consensus/pbft/effect.ts';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
-import type { Message } from '../../orderer/consensus/pbft/message.ts';
+import type { Input, Message } from '../../orderer/consensus/pbft/message.ts';
+import { initialState } from '../../orderer/consensus/pbft/restore.ts';
 import { getOrCreateSlot } from '../../orderer/consensus/pbft/slot.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';

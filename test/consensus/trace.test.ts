@@ -1,9 +1,8 @@
 /** The debug log of the core: why it ignores or delays something. */
 import t from 'tap';
-import type { CoreConfig } from '../../orderer/consensus/pbft/config.ts';
-import type { Input } from '../../orderer/consensus/pbft/effect.ts';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
-import type { Message } from '../../orderer/consensus/pbft/message.ts';
+import type { Input, Message } from '../../orderer/consensus/pbft/message.ts';
+import { initialState } from '../../orderer/consensus/pbft/restore.ts';
+import type { CoreConfig } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { batch, config, genesis } from './fixtures.ts';
 

@@ -1,7 +1,7 @@
 /** The work that Byzantine replicas can cause by their view-changes and new-views. */
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { Entry, Message, ViewChange } from '../../orderer/consensus/pbft/message.ts';
+import { initialState } from '../../orderer/consensus/pbft/restore.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { computeViewStart } from '../../orderer/consensus/pbft/view-start.ts';
 import { config, genesis, reportedFaults } from './fixtures.ts';

@@ -1,7 +1,6 @@
 /** No replica leaves a view by its own timer, none is left alone in a higher one, and no claim stops a timer. */
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
-import { restore, retainedRecords } from '../../orderer/consensus/pbft/restore.ts';
+import { initialState, restore, retainedRecords } from '../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import type { Status } from '../../orderer/consensus/shared/message.ts';

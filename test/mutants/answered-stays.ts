@@ -122,7 +122,7 @@ export const answeredStays: readonly Mutant[] = [
   {
     id: 'M435',
     bug: 'ranks a voted block by the requested view',
-    file: 'orderer/consensus/two-phase/journalled-order',
+    file: 'orderer/consensus/two-phase/journalling',
     was: 'state.own.votedView',
     becomes: 'state.own.view',
     tests: ['consensus/journalled-order'],

@@ -72,12 +72,7 @@ const nextChanges: readonly Change[] = [
      if (transport.isConnected(peer) && transport.peerInfo(peer).protocol >= ${nextProtocol})
        transport.send(peer, frameKinds.greeting, Uint8Array.of(1));`,
   ],
-  [
-    'channel/channel',
-    'import { Stages }',
-    `import { frameKinds } from '../encoding/frame-kinds.js';
-     import { Stages }`,
-  ],
+
   [
     'channel/channel',
     'const isWellFormed =',

@@ -8,8 +8,11 @@ import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { restartRequest } from '../../ledger/updates/update.ts';
-import { encodeFrame, pbftFrameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
-import { encodePrePrepare } from '../../orderer/consensus/pbft/wire/pre-prepares.ts';
+import {
+  encodeFrame,
+  encodePrePrepare,
+  pbftFrameKinds,
+} from '../../orderer/consensus/pbft/wire/codec.ts';
 import { signedBody } from '../../orderer/consensus/pbft/wire/signed-messages.ts';
 import { proposalDigest } from '../../orderer/consensus/shared/wire/proposals.ts';
 import type { Digest, Proposal } from '../../orderer/consensus/types.ts';

@@ -1,7 +1,7 @@
 /** Blocks arrive while an orderer is between two epochs. */
 import t from 'tap';
 import { encodeEnvelope } from '../../ledger/envelope.ts';
-import { nullTransport } from '../../orderer/transport/null-transport.ts';
+import { nullTransport } from '../../orderer/transport/transport.ts';
 import { startLoneOrderer } from '../support/lone-orderer.ts';
 import { ModelChain, members } from '../support/model-chain.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';

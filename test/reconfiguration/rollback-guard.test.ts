@@ -2,7 +2,7 @@
 import t from 'tap';
 import { encodeEnvelope } from '../../ledger/envelope.ts';
 import { JournalReplay } from '../../orderer/recovery/journal-replay.ts';
-import { nullTransport } from '../../orderer/transport/null-transport.ts';
+import { nullTransport } from '../../orderer/transport/transport.ts';
 import { certifiedBlock } from '../support/certified-block.ts';
 import { startLoneOrderer } from '../support/lone-orderer.ts';
 import { ModelChain, members } from '../support/model-chain.ts';

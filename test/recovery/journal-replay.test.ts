@@ -2,7 +2,7 @@ import t from 'tap';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { ChannelState } from '../../orderer/blocks/channel-state.ts';
-import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
+import type { CoreRecord } from '../../orderer/consensus/pbft/message.ts';
 import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
 import { encodeRecord } from '../../orderer/consensus/pbft/wire/records.ts';

@@ -22,7 +22,7 @@ import { createJournal } from '../../orderer/journal/disk-journal.ts';
 import { createAllocator, verifyJournal } from '../../orderer/journal/verify-journal.ts';
 import { createIncarnation } from '../../orderer/recovery/incarnation.ts';
 import { randomNonce } from '../../orderer/runtime/nonces.ts';
-import { nullTransport } from '../../orderer/transport/null-transport.ts';
+import { nullTransport } from '../../orderer/transport/transport.ts';
 import { copyLiveFolder } from '../support/live-copy.ts';
 import { MemoryNetwork } from '../support/memory-transport.ts';
 import { administrator, envelopeOptions, members } from '../support/model-chain.ts';

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { defaultSettings } from '../../ledger/config/settings.ts';
 import type { Protocol } from '../../orderer/consensus/interface.ts';
-import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
+import type { CoreRecord } from '../../orderer/consensus/pbft/message.ts';
 import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
 import type { Epoch } from '../../orderer/epoch/epoch.ts';

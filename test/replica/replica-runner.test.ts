@@ -1,8 +1,8 @@
 import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import type { CodecContext } from '../../orderer/consensus/interface.ts';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
+import { initialState } from '../../orderer/consensus/pbft/restore.ts';
 import { encodeFrame } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { VoteBoard } from '../../orderer/consensus/vote-board.ts';
 import { ReplicaRunner } from '../../orderer/replica/replica-runner.ts';

@@ -10,7 +10,7 @@ import { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 import { JournalReplay } from '../../orderer/recovery/journal-replay.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import { systemTimers } from '../../orderer/runtime/system-timers.ts';
-import { nullTransport } from '../../orderer/transport/null-transport.ts';
+import { nullTransport } from '../../orderer/transport/transport.ts';
 import { referenceHasher } from '../../proofs/log/tree-hasher.ts';
 import { inlineBlockVerifier } from './inline-block-verifier.ts';
 import { memoryDisk } from './memory-folder.ts';

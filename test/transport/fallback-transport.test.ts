@@ -1,8 +1,7 @@
 import t, { type Test } from 'tap';
 import { FallbackTransport } from '../../orderer/transport/fallback-transport.ts';
-import { nullTransport } from '../../orderer/transport/null-transport.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
-import type { Receiver, Transport } from '../../orderer/transport/transport.ts';
+import { nullTransport, type Receiver, type Transport } from '../../orderer/transport/transport.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
 import { createTransportGroup } from '../support/transport-group.ts';
 

@@ -2,8 +2,7 @@
 
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import type { CounterStart } from '../../orderer/consensus/interface.ts';
-import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
-import type { Message, ViewChange } from '../../orderer/consensus/pbft/message.ts';
+import type { CoreRecord, Message, ViewChange } from '../../orderer/consensus/pbft/message.ts';
 import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';

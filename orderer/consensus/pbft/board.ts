@@ -2,8 +2,7 @@
 
 import type { Peer } from '../shared/state.ts';
 import type { Digest, ReplicaId, Sequence, View } from '../types.ts';
-import type { Effect } from './effect.ts';
-import type { Entry, Vote } from './message.ts';
+import type { Effect, Entry, Vote } from './message.ts';
 import { inactiveReason } from './slot.ts';
 import type { Board, Registers, Replica } from './state.ts';
 

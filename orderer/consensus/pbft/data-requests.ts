@@ -5,13 +5,17 @@
  * status interval. Missing batches are reported at once to the payload stage, which decides how long to wait for them.
  */
 
-import type { Peer } from '../shared/state.ts';
-import { findSlot, primaryOf } from '../shared/state.ts';
+import { findSlot, type Peer, primaryOf } from '../shared/state.ts';
 import type { Digest, ReplicaId, Sequence } from '../types.ts';
 import { advance } from './advance.ts';
 import { votedDigest } from './board.ts';
-import type { Effect } from './effect.ts';
-import type { NewView, ProposalRequest, ProposalResponse, ViewChangeRequest } from './message.ts';
+import type {
+  Effect,
+  NewView,
+  ProposalRequest,
+  ProposalResponse,
+  ViewChangeRequest,
+} from './message.ts';
 import { findViewChange } from './new-view.ts';
 import { findProposal, settledDigest } from './pre-prepare.ts';
 import { getOrCreateSlot } from './slot.ts';

@@ -1,5 +1,5 @@
 /**
- * Finds out why the order stands still, for the debug log only (`trace.ts`). Changes nothing in the
+ * Finds out why the order stands still, for the debug log only (`Trace`). Changes nothing in the
  * state.
  */
 

@@ -1,9 +1,12 @@
 /**
- * The messages that replicas exchange about the order (protocol.md §3–§9). The sender is part of
- * the input, not of the message: the transport has authenticated it. Messages that must convince
- * third parties carry a signature in `proof`, which `wire/message-authenticator.ts` adds and verifies.
+ * The messages that replicas exchange about the order (protocol.md §3–§9), the journal records, and the inputs and
+ * effects of `step` with them. The sender is part of the input, not of the message: the transport has
+ * authenticated it. Messages that must convince third parties carry a signature in `proof`, which
+ * `wire/message-authenticator.ts` adds and verifies.
  */
 
+import type { Effect as AnyEffect, CommonRecord } from '../effect.ts';
+import type { Input as AnyInput } from '../input.ts';
 import type { Checkpoint, SharedMessage } from '../shared/message.ts';
 import type {
   CheckpointCertificate,
@@ -93,3 +96,31 @@ export type Message =
   | ProposalResponse
   | ViewChangeRequest
   | SharedMessage;
+
+export type Input = AnyInput<Message>;
+export type Effect = Exclude<
+  AnyEffect<Message, CoreRecord, SignedMessage>,
+  { kind: 'call-counter' }
+>;
+
+/**
+ * A journal record. After a crash `restore` applies them in the order in which they were written.
+ */
+export type CoreRecord =
+  | ({ readonly kind: 'pre-prepared' } & Omit<PrePrepare, 'kind'>)
+  | ({ readonly kind: 'prepared' } & Entry)
+  /**
+   * Our own view-change or new-view, before it is sent. Another replica's new-view, and the
+   * view-changes that it refers to, before we vote in its view.
+   */
+  | {
+      readonly kind: 'view';
+      readonly message: Extract<Message, { kind: 'view-change' | 'new-view' }>;
+    }
+  /**
+   * This replica decides a proposal that is not its last vote, and will answer and sign its block. Without
+   * the record, an operator's restart could not rebuild that block, and after a loss of power the replica
+   * could take itself for an old copy (`rollback-check.ts`). Earlier versions stored no proposal.
+   */
+  | { readonly kind: 'learned'; readonly sequence: Sequence; readonly proposal?: Proposal }
+  | CommonRecord;

@@ -11,8 +11,7 @@ import { nonVotingReason } from '../shared/rollback-check.ts';
 import { primaryOf } from '../shared/state.ts';
 import { beginView } from '../shared/views.ts';
 import type { Digest, ReplicaId } from '../types.ts';
-import type { Effect } from './effect.ts';
-import type { NewView, ViewChange } from './message.ts';
+import type { Effect, NewView, ViewChange } from './message.ts';
 import type { Replica } from './state.ts';
 import { computeViewStart, type ViewStart } from './view-start.ts';
 

@@ -16,8 +16,7 @@ import {
 import { findSlot, isSkipped, primaryOf } from '../shared/state.ts';
 import type { Digest, Proposal, ReplicaId, Sequence } from '../types.ts';
 import { agreedDigest } from './board.ts';
-import type { Effect } from './effect.ts';
-import type { PrePrepare } from './message.ts';
+import type { Effect, PrePrepare } from './message.ts';
 import { boardOf, inactiveReason } from './slot.ts';
 import type { Replica, Slot } from './state.ts';
 

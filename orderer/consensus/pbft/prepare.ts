@@ -6,8 +6,7 @@
 import { assert } from '../shared/invariants.ts';
 import { isNonVoting, nonVotingReason } from '../shared/rollback-check.ts';
 import type { Digest, Proposal, View } from '../types.ts';
-import type { Effect } from './effect.ts';
-import type { Vote } from './message.ts';
+import type { Effect, Vote } from './message.ts';
 import { isPayloadReady } from './payload.ts';
 import type { Replica, Slot } from './state.ts';
 

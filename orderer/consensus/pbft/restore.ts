@@ -4,21 +4,49 @@
  * journalled: other replicas send them again.
  */
 
-import { applyCommonRecord } from '../shared/initial-state.ts';
+import type { JournalledOrder } from '../interface.ts';
+import { applyCommonRecord, initialSharedState, listOf } from '../shared/initial-state.ts';
 import { assert } from '../shared/invariants.ts';
-import type { Peer } from '../shared/state.ts';
+import { findSlot, type Peer } from '../shared/state.ts';
 import { suspicionRecords } from '../shared/synchronizer.ts';
-import type { CheckpointCertificate, Digest } from '../types.ts';
+import type { CheckpointCertificate, Digest, Proposal, Sequence } from '../types.ts';
 import { recordPrepared } from './commit.ts';
-import type { CoreConfig } from './config.ts';
-import type { CoreRecord } from './effect.ts';
-import { initialState } from './initial-state.ts';
-import type { NewView, ViewChange } from './message.ts';
+import type { CoreRecord, NewView, ViewChange } from './message.ts';
 import { installView } from './new-view.ts';
 import { recordPrePrepared } from './prepare.ts';
 import { getOrCreateSlot } from './slot.ts';
-import type { Replica } from './state.ts';
+import type { CoreConfig, Replica, Slot } from './state.ts';
 import { computeViewStart } from './view-start.ts';
+
+/** The state with which a replica enters an epoch. `certificate` has the sequence 0 in a new channel. */
+export function initialState(
+  config: CoreConfig,
+  { certificate }: { readonly certificate: CheckpointCertificate },
+): Replica {
+  const { n, window } = config;
+  const { sequence } = certificate;
+  const none = (): undefined => undefined;
+  return {
+    lastLearned: sequence,
+    newView: undefined,
+    evidence: [],
+    chosenAbove: 0,
+    chosenTo: 0,
+    viewChanges: listOf(n, none),
+    newViews: listOf(n, none),
+    newViewRejectedAt: listOf(n, () => -1),
+    viewChangeRequestAt: listOf(n, () => 0),
+    referencedViewChanges: new Map(),
+    draft: undefined,
+    boards: listOf(window, () => ({
+      prePrepares: listOf(n, none),
+      prepares: listOf(n, none),
+      commits: listOf(n, none),
+    })),
+    fastPath: { isFaster: false, lateTicks: 0, pausedTo: 0, decisions: 0 },
+    ...initialSharedState<CoreConfig, Slot>(config, certificate),
+  };
+}
 
 /**
  * `certificate`: the checkpoint of ledger and channel state, unless the records contain a later
@@ -148,4 +176,26 @@ export function retainedRecords(state: Replica): readonly CoreRecord[] {
   const own = state.viewChanges[state.config.self]?.message;
   if (own !== undefined && own.view > state.view) records.push({ kind: 'view', message: own });
   return [...records, ...suspicionRecords(state)];
+}
+
+/** What the votes and decisions of this replica say about the order, for an operator's restart (protocol.md §9). */
+export function journalledOrder(state: Replica, above: Sequence): JournalledOrder {
+  const proposals: Proposal[] = [];
+  const last = Math.max(state.decided, state.lastVoted, state.lastLearned);
+  let why: string | undefined;
+  for (let sequence = above + 1; sequence <= last; sequence++) {
+    const slot = findSlot(state, sequence);
+    const proposal = slot && likeliestProposal(slot);
+    if (proposal !== undefined) proposals.push(proposal);
+    else if (sequence <= state.lastLearned)
+      why ??= `an earlier version has decided sequence ${sequence} without journalling its proposal`;
+  }
+  const doubt = why === undefined ? undefined : { why, proposals: [] };
+  return { proposals, decided: state.decided, chainView: undefined, doubt };
+}
+
+/** A replica journals each decision that is not its last vote. So this is the decision, if it knew one. */
+function likeliestProposal(slot: Slot): Proposal | undefined {
+  const digest = slot.decided ?? slot.prePrepared[0]?.digest;
+  return slot.decision ?? slot.learned ?? slot.proposals.get(digest ?? '');
 }

@@ -5,8 +5,7 @@ import { findSlot, isViewActive } from '../shared/state.ts';
 import { missingCheckpoints, takeHelpTurn } from '../shared/status.ts';
 import type { ReplicaId, Sequence, View } from '../types.ts';
 import { advance } from './advance.ts';
-import type { Effect } from './effect.ts';
-import type { Message } from './message.ts';
+import type { Effect, Message } from './message.ts';
 import { boardOf } from './slot.ts';
 import type { Replica } from './state.ts';
 

@@ -1,13 +1,24 @@
 /**
  * The state of one replica in one epoch: a single mutable record that only `step` and the functions
  * it calls change. Everything that grows is bounded by the window W and the number of replicas n.
- * `initial-state.ts` creates it, `restore.ts` rebuilds it from the journal.
+ * `restore.ts` creates it, or rebuilds it from the journal.
  */
 
+import type { ReplicaConfig } from '../config.ts';
 import type { SharedSlot, SharedState } from '../shared/state.ts';
 import type { Digest, Proposal, Reference, Sequence, View } from '../types.ts';
-import type { CoreConfig } from './config.ts';
 import type { Entry, NewView, PrePrepare, ViewChange, Vote } from './message.ts';
+
+/** The configuration of a PBFT replica. */
+export type CoreConfig = ReplicaConfig & {
+  /** Pure functions. Injected, so that a simulator can use cheap ones. */
+  readonly digests: Digests;
+};
+
+export type Digests = {
+  proposal(proposal: Proposal): Digest;
+  viewChange(message: ViewChange): Digest;
+};
 
 export type Replica = SharedState<Slot> & {
   readonly config: CoreConfig;

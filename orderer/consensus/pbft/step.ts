@@ -26,10 +26,9 @@ import {
   requestMissing,
   requestPayload,
 } from './data-requests.ts';
-import type { Effect, Input } from './effect.ts';
 import { explainStandstill } from './explain.ts';
 import { watchHolds } from './fast-path.ts';
-import type { Message } from './message.ts';
+import type { Effect, Input, Message } from './message.ts';
 import { draftNewView, onNewView, processNewViews } from './new-view.ts';
 import { onReady, onVotable } from './payload.ts';
 import { onPrePrepare, propose } from './pre-prepare.ts';

@@ -7,8 +7,7 @@
 import { findSlot } from '../shared/state.ts';
 import { requestView } from '../shared/views.ts';
 import type { View } from '../types.ts';
-import type { Effect } from './effect.ts';
-import type { Entry, ViewChange } from './message.ts';
+import type { Effect, Entry, ViewChange } from './message.ts';
 import type { Replica } from './state.ts';
 
 /** Stops voting in the current view and requests a later one, if one is given. */

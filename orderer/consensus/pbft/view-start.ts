@@ -6,8 +6,8 @@
 
 import { nullProposal } from '../shared/proposing.ts';
 import type { CheckpointCertificate, Digest, Sequence } from '../types.ts';
-import type { CoreConfig } from './config.ts';
 import type { Entry, NewView, ViewChange } from './message.ts';
+import type { CoreConfig } from './state.ts';
 
 export type ViewStart = {
   /** The highest checkpoint in the view-changes: the view begins above it. */

@@ -1,4 +1,4 @@
-/** Finds out why the order stands still, for the debug log only (`trace.ts`). Changes nothing in the state. */
+/** Finds out why the order stands still, for the debug log only (`Trace`). Changes nothing in the state. */
 
 import { hasPendingWork } from '../shared/primary-watch.ts';
 import { nonVotingReason } from '../shared/rollback-check.ts';

@@ -10,7 +10,7 @@ import type { CodecContext, CounterStart, Protocol, Start } from '../interface.t
 import { assert } from '../shared/invariants.ts';
 import { StatusView } from '../shared/status-view.ts';
 import { CheckpointAuthenticator } from '../shared/wire/checkpoint-authenticator.ts';
-import { journalledOrder } from './journalled-order.ts';
+import { journalledOrder } from './journalling.ts';
 import type { CoreRecord, Message } from './message.ts';
 import { restore, retainedRecords } from './restore.ts';
 import type { CoreConfig, Replica } from './state.ts';

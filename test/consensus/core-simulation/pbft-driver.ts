@@ -1,8 +1,7 @@
 /** PBFT in the simulation of cores, with the checks of its messages. These share no code with the core. */
 import type { FaultModel } from '../../../ledger/fault-model.ts';
 import type { ReplicaConfig } from '../../../orderer/consensus/config.ts';
-import type { CoreRecord } from '../../../orderer/consensus/pbft/effect.ts';
-import type { Entry, Message } from '../../../orderer/consensus/pbft/message.ts';
+import type { CoreRecord, Entry, Message } from '../../../orderer/consensus/pbft/message.ts';
 import { pbft } from '../../../orderer/consensus/pbft/pbft.ts';
 import { restore } from '../../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../../orderer/consensus/pbft/state.ts';

@@ -2,8 +2,9 @@
  * Cheap digests and signatures for simulations: short names for texts, and tokens that contain the
  * signer. Real cryptography would take most of the time of a run.
  */
-import type { Digests } from '../../../orderer/consensus/pbft/config.ts';
+
 import type { Message, NewView, ViewChange } from '../../../orderer/consensus/pbft/message.ts';
+import type { Digests } from '../../../orderer/consensus/pbft/state.ts';
 import type { Checkpoint } from '../../../orderer/consensus/shared/message.ts';
 import type {
   CheckpointCertificate,

@@ -4,11 +4,9 @@
  * is one decision, and that no correct replica is reported as faulty.
  */
 import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
-import type { CoreConfig } from '../../../orderer/consensus/pbft/config.ts';
-import type { Effect, Input } from '../../../orderer/consensus/pbft/effect.ts';
-import { initialState } from '../../../orderer/consensus/pbft/initial-state.ts';
-import type { Message } from '../../../orderer/consensus/pbft/message.ts';
-import type { Replica } from '../../../orderer/consensus/pbft/state.ts';
+import type { Effect, Input, Message } from '../../../orderer/consensus/pbft/message.ts';
+import { initialState } from '../../../orderer/consensus/pbft/restore.ts';
+import type { CoreConfig, Replica } from '../../../orderer/consensus/pbft/state.ts';
 import { step } from '../../../orderer/consensus/pbft/step.ts';
 import { findSlot } from '../../../orderer/consensus/shared/state.ts';
 import type { Digest, ReplicaId, View } from '../../../orderer/consensus/types.ts';

@@ -3,13 +3,11 @@ import { referenceBulk } from '../../../ledger/bulk/reference.ts';
 import type { CodecContext } from '../../../orderer/consensus/interface.ts';
 import {
   decodeFrame,
+  decodePrePrepare,
   encodeFrame,
+  encodePrePrepare,
   type FrameMessage,
 } from '../../../orderer/consensus/pbft/wire/codec.ts';
-import {
-  decodePrePrepare,
-  encodePrePrepare,
-} from '../../../orderer/consensus/pbft/wire/pre-prepares.ts';
 import { decodeRecord, encodeRecord } from '../../../orderer/consensus/pbft/wire/records.ts';
 import { signedBody } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
 import { proposalDigest } from '../../../orderer/consensus/shared/wire/proposals.ts';

@@ -8,13 +8,13 @@ import t from 'tap';
 import { referenceBulk } from '../../../ledger/bulk/reference.ts';
 import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
 import type { CodecContext } from '../../../orderer/consensus/interface.ts';
-import type { Effect } from '../../../orderer/consensus/pbft/effect.ts';
-import { initialState } from '../../../orderer/consensus/pbft/initial-state.ts';
 import type {
+  Effect,
   Message,
   SignedMessage,
   ViewChange,
 } from '../../../orderer/consensus/pbft/message.ts';
+import { initialState } from '../../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../../orderer/consensus/pbft/state.ts';
 import { step } from '../../../orderer/consensus/pbft/step.ts';
 import { MessageAuthenticator } from '../../../orderer/consensus/pbft/wire/message-authenticator.ts';

@@ -1,10 +1,10 @@
 /** Forges the messages of PBFT for the strategies that apply to any protocol. */
 import type { Replica } from '../../../orderer/consensus/pbft/state.ts';
-import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import {
   decodePrePrepare,
   encodePrePrepare,
-} from '../../../orderer/consensus/pbft/wire/pre-prepares.ts';
+  pbftFrameKinds,
+} from '../../../orderer/consensus/pbft/wire/codec.ts';
 import { proposalDigest } from '../../../orderer/consensus/shared/wire/proposals.ts';
 import type { Proposal, View } from '../../../orderer/consensus/types.ts';
 import { allFrameKinds } from '../../support/pbft.ts';

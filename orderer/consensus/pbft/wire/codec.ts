@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes the messages of PBFT that travel as frames (protocol.md §16). Each message has
- * exactly one valid encoding.
+ * Encodes and decodes the messages of PBFT that travel as frames or in the proposal ring (protocol.md §16).
+ * Each message has exactly one valid encoding.
  */
 
 import { ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
@@ -12,9 +12,15 @@ import {
   writeCertificate,
   writeProof,
 } from '../../shared/wire/checkpoints.ts';
-import { proposalDigest, readProposal, writeProposal } from '../../shared/wire/proposals.ts';
+import {
+  digestOf,
+  lengthOf,
+  proposalDigest,
+  readProposal,
+  writeProposal,
+} from '../../shared/wire/proposals.ts';
 import { readStatus, writeStatus } from '../../shared/wire/status.ts';
-import type { Message } from '../message.ts';
+import type { Message, PrePrepare } from '../message.ts';
 import { readNewView, readViewChange, writeBody } from './signed-messages.ts';
 
 /** The stages have other numbers (`encoding/frame-kinds.ts`). */
@@ -109,4 +115,24 @@ function readFrame(
     default:
       return undefined;
   }
+}
+
+/** A pre-prepare consists of the view and the proposal. */
+const viewBytes = 4;
+
+export function encodePrePrepare(message: PrePrepare): Uint8Array {
+  const writer = new ByteWriter(viewBytes + lengthOf(message.proposal));
+  writer.u32(message.view);
+  writeProposal(writer, message.proposal);
+  return writer.finish();
+}
+
+export function decodePrePrepare(context: CodecContext, bytes: Uint8Array): PrePrepare | undefined {
+  const reader = new ByteReader(bytes);
+  const view = reader.u32();
+  const proposal = readProposal(reader, context);
+  if (!reader.isComplete()) return undefined;
+  // A proposal has one encoding, so the bytes need not be written again.
+  const digest = digestOf(context, bytes.subarray(viewBytes));
+  return { kind: 'pre-prepare', view, proposal, digest };
 }

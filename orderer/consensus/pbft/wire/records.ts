@@ -3,9 +3,14 @@
 import { ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
 import type { CodecContext, EncodedRecord } from '../../interface.ts';
 import { decodeCommonRecord, encodeCommonRecord } from '../../shared/wire/records.ts';
-import type { CoreRecord } from '../effect.ts';
-import { decodeFrame, encodeFrame, pbftFrameKinds } from './codec.ts';
-import { decodePrePrepare, encodePrePrepare } from './pre-prepares.ts';
+import type { CoreRecord } from '../message.ts';
+import {
+  decodeFrame,
+  decodePrePrepare,
+  encodeFrame,
+  encodePrePrepare,
+  pbftFrameKinds,
+} from './codec.ts';
 
 /** The stages and the records of every protocol have other numbers (`encoding/record-kinds.ts`). */
 export const pbftRecordKinds = {
