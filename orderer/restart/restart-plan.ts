@@ -89,7 +89,7 @@ export async function planRestart(
 ): Promise<RestartPlan> {
   const { config, height, absent, passedOn = [] } = channel;
   const all = [...channel.peers, ...channel.laggards];
-  const losses = absent.map((id) => lossOf(id, 'it takes no part in the restart'));
+  const losses = absent.map((id) => lossOf(id, 'it takes no part in the chain restart'));
   const [claims, invalid, disregarded]: [Loss[], Loss[], Loss[]] = [[], [], []];
   const blocks = passedOn.map((bytes) => ({ bytes, rank: 0, signatures: [] }));
   const reports: Report[] = [{ id: undefined, blocks, hasMore: false }];

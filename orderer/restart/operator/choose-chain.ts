@@ -81,7 +81,7 @@ export class ChainChoice {
       : 'If its chain is the right one, restore the orderers that have the other one instead, or name them as lost.';
     throw new Failure(
       'unverified',
-      `The restart of "${chosen.config.channel}" would continue the chain of consenter ${chosen.id}, with ${chosen.height} blocks. Consenter ${outsider.id} has certified blocks outside it, up to block ${outsider.height - 1}. Restore that orderer from a backup without them, or, if it lies, go on with --accept-loss ${outsider.id}. ${otherwise}`,
+      `The chain restart of "${chosen.config.channel}" would continue the chain of consenter ${chosen.id}, with ${chosen.height} blocks. Consenter ${outsider.id} has certified blocks outside it, up to block ${outsider.height - 1}. Restore that orderer from a backup without them, or, if it lies, go on with --accept-loss ${outsider.id}. ${otherwise}`,
     );
   }
 

@@ -22,10 +22,12 @@ export function describePlan(
     (block) => block && parseBlock(block)?.header.number,
   );
   const blocks = first === last ? `block ${first}` : `the blocks ${first} to ${last}`;
-  const keptLine = `Channel "${channel}": the restart keeps ${blocks}, which only journals have.`;
+  const keptLine = `Channel "${channel}": the chain restart keeps ${blocks}, which only journals have.`;
   const lossLines = [...losses, ...disregarded].flatMap((loss) => {
     const [heading, ...lines] = describeLoss(channel, loss);
-    const note = losses.includes(loss) ? '' : ' Nothing proves this claim, so the restart goes on.';
+    const note = losses.includes(loss)
+      ? ''
+      : ' Nothing proves this claim, so the chain restart goes on.';
     const omitted = isDryRun ? 0 : Math.max(0, lines.length - linesMax);
     const rest = omitted > 0 ? [`  … and ${omitted} more lines, which --dry-run shows`] : [];
     return [heading + note, ...lines.slice(0, lines.length - omitted), ...rest];
@@ -67,7 +69,7 @@ export function refusalFailure(
   result: string,
   refusals: readonly { readonly id: number; readonly why: string }[],
 ): Failure {
-  const problem = `The restart of "${channel}" is unfinished: run the same command again. If an orderer keeps failing, stop it and name it as lost, which gives up the blocks that only it has.`;
+  const problem = `The chain restart of "${channel}" is unfinished: run the same command again. If an orderer keeps failing, stop it and name it as lost, which gives up the blocks that only it has.`;
   // The reasons come from orderers, so they may contain control characters.
   const lines = refusals.map(({ id, why }) =>
     escapeForTerminal(toUtf8(`Consenter ${id} has not ${result}: ${why}.`)),
@@ -86,6 +88,6 @@ export function lossFailure(losses: readonly Loss[], hasChanged: boolean): Failu
   const flag = ['--accept-loss', ...(ids.has(undefined) ? [] : ids)].join(' ');
   return new Failure(
     'unverified',
-    `The restart cannot keep all that may have been answered. ${describeChanges(hasChanged)} Remove the cause if that is possible (docs/backup.md, "Chain restart"), or go on with ${flag}.`,
+    `The chain restart cannot keep all that may have been answered. ${describeChanges(hasChanged)} Remove the cause if that is possible (docs/backup.md, "Chain restart"), or go on with ${flag}.`,
   );
 }

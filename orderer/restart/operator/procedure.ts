@@ -144,7 +144,7 @@ async function showPlan(
   const peerHeight = hasChanged ? 0 : (peers?.height ?? 0);
   print(describePlan(config.channel, plan, isDryRun).join('\n'));
   const point = { config, height: Math.max(height + plan.kept.length, peerHeight) };
-  const place = `The restart will continue after block ${point.height - 1} of channel "${config.channel}".`;
+  const place = `The chain restart will continue after block ${point.height - 1} of channel "${config.channel}".`;
   print([place, ...((await localRisks?.describe(point)) ?? [])].join('\n'));
   // The blocks of the journals do not make up for those in a lost orderer's ledger: a liar may have reported others.
   const certified = { config, height: Math.max(height, peerHeight) };
