@@ -3,7 +3,7 @@
  * thread, so each channel listens for itself. Its address follows from its name and from the address
  * of the orderer, so that no operator lists it and no peer can choose it.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { lstatSync, mkdirSync } from 'node:fs';
 import { BlockList, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -18,7 +18,7 @@ const portsPerChannel = 4;
 
 /** `orderer`: a text that names the orderer, and is the same at all its peers. */
 function digestOf(channel: string, orderer: string): Buffer {
-  return createHash('sha256').update(`verbatim/address/1\n${channel}\n${orderer}`).digest();
+  return hash('sha256', `verbatim/address/1\n${channel}\n${orderer}`, 'buffer');
 }
 
 export function channelSocket(folder: string, channel: string, orderer: string): string {

@@ -68,6 +68,7 @@ const lostPackets =
 const otherLinkSize = 'the peer needs rings of another size: the next attempt has them';
 
 type PendingConnection = {
+  readonly id: ConnectionId;
   readonly isIncoming: boolean;
   /** Undefined after a dial request: the peer closes the connection. */
   awaited: keyof typeof rejectionReasons | undefined;
@@ -120,37 +121,38 @@ export class PendingConnections {
   }
 
   /** Begins the handshake with a peer that was dialled. */
-  sendHello(connectionId: ConnectionId, peer: PeerId): void {
+  sendHello(id: ConnectionId, peer: PeerId): void {
     const { handshake, hello } = Handshake.initiate(this.#identity, peer);
-    this.#connections.set(connectionId, {
+    this.#connections.set(id, {
+      id,
       isIncoming: false,
       awaited: 'answer',
       handshake,
       heartbeats: 0,
     });
-    if (!this.#device.send(connectionId, hello)) this.reject(connectionId);
+    if (!this.#device.send(id, hello)) this.reject(id);
   }
 
   /** Asks a peer to dial this orderer. */
-  sendDialRequest(connectionId: ConnectionId, peer: PeerId): void {
-    this.#connections.set(connectionId, { isIncoming: false, awaited: undefined, heartbeats: 0 });
-    this.#device.send(connectionId, encodeDialRequest(this.#identity, peer));
+  sendDialRequest(id: ConnectionId, peer: PeerId): void {
+    this.#connections.set(id, { id, isIncoming: false, awaited: undefined, heartbeats: 0 });
+    this.#device.send(id, encodeDialRequest(this.#identity, peer));
   }
 
   hasHandshakeWith(peer: PeerId): boolean {
     return [...this.#connections.values()].some(({ handshake }) => handshake?.peer === peer);
   }
 
-  onAccepted(connectionId: ConnectionId): void {
+  onAccepted(id: ConnectionId): void {
     const incoming = [...this.#connections].filter(([, { isIncoming }]) => isIncoming);
     if (incoming.length >= incomingMax) this.reject(incoming[0]![0]);
-    this.#connections.set(connectionId, { isIncoming: true, awaited: 'hello', heartbeats: 0 });
+    this.#connections.set(id, { id, isIncoming: true, awaited: 'hello', heartbeats: 0 });
   }
 
   /** False if the connection is not pending. */
   onMessage(connectionId: ConnectionId, bytes: Uint8Array): boolean {
     const connection = this.#connections.get(connectionId);
-    if (connection && !this.#advance(connectionId, connection, bytes)) this.reject(connectionId);
+    if (connection && !this.#advance(connection, bytes)) this.reject(connectionId);
     return connection !== undefined;
   }
 
@@ -188,42 +190,36 @@ export class PendingConnections {
   }
 
   /** Handles the awaited message. False if it is invalid. */
-  #advance(connectionId: ConnectionId, connection: PendingConnection, bytes: Uint8Array): boolean {
+  #advance(connection: PendingConnection, bytes: Uint8Array): boolean {
     const handshake = connection.handshake!;
     switch (connection.awaited) {
       case 'hello':
-        return this.#answerHello(connectionId, connection, bytes);
+        return this.#answerHello(connection, bytes);
       case 'answer':
         if (!handshake.verifyAnswer(bytes)) return false;
-        this.#sendSigned(connectionId, connection, handshake);
+        this.#sendSigned(connection, handshake);
         return true;
       case 'proof':
         // The peer may have been banned since its hello.
         if (!this.#events.isAllowed(handshake.peer)) return false;
-        return (
-          handshake.verifyProof(bytes) && this.#openRegions(connectionId, connection, handshake)
-        );
+        return handshake.verifyProof(bytes) && this.#openRegions(connection, handshake);
       case 'region':
-        return this.#establish(connectionId, connection, handshake, bytes);
+        return this.#establish(connection, handshake, bytes);
       case 'signature':
       case undefined:
         return false;
     }
   }
 
-  #answerHello(
-    connectionId: ConnectionId,
-    connection: PendingConnection,
-    bytes: Uint8Array,
-  ): boolean {
+  #answerHello(connection: PendingConnection, bytes: Uint8Array): boolean {
     if (this.#identity.signer.device?.problem !== undefined) {
-      this.reject(connectionId, cannotSign);
+      this.reject(connection.id, cannotSign);
       return true;
     }
     const from = senderOf(this.#identity, bytes);
     if (from === undefined || !this.#events.isAllowed(from)) return false;
     if (bytes[0] === messageTypes.dialRequest) {
-      this.#remove(connectionId);
+      this.#remove(connection.id);
       this.#events.onDialRequest(from);
       return true;
     }
@@ -232,53 +228,45 @@ export class PendingConnections {
       this.#answers <= handshakesPerHeartbeatMax && Handshake.accept(this.#identity, bytes);
     if (!handshake) return false;
     connection.handshake = handshake;
-    this.#sendSigned(connectionId, connection, handshake);
+    this.#sendSigned(connection, handshake);
     return true;
   }
 
   /** Sends the answer or the proof when it is signed, and takes the next step. */
-  #sendSigned(
-    connectionId: ConnectionId,
-    connection: PendingConnection,
-    handshake: Handshake,
-  ): void {
+  #sendSigned(connection: PendingConnection, handshake: Handshake): void {
     const { isIncoming } = connection;
     // The initiator signs only for a peer that has authenticated.
     const purpose = isIncoming ? 'handshake' : 'ordering';
     connection.awaited = 'signature';
     whenSigned(this.#identity.signer.sign(handshake.bytesToSign, purpose), (signature) => {
-      if (this.#connections.get(connectionId) !== connection) return;
-      if (signature === undefined) return this.reject(connectionId, cannotSign);
+      if (this.#connections.get(connection.id) !== connection) return;
+      if (signature === undefined) return this.reject(connection.id, cannotSign);
       connection.awaited = isIncoming ? 'proof' : 'answer';
-      const isSent = this.#device.send(connectionId, handshake.encodeSigned(signature));
-      if (!isSent || !(isIncoming || this.#openRegions(connectionId, connection, handshake)))
-        this.reject(connectionId);
+      const isSent = this.#device.send(connection.id, handshake.encodeSigned(signature));
+      if (!isSent || !(isIncoming || this.#openRegions(connection, handshake)))
+        this.reject(connection.id);
     });
   }
 
-  #openRegions(
-    connectionId: ConnectionId,
-    connection: PendingConnection,
-    handshake: Handshake,
-  ): boolean {
+  #openRegions(connection: PendingConnection, handshake: Handshake): boolean {
     this.#events.onAuthenticated(handshake.peer);
     // At most one pending connection of each peer holds memory: a peer could otherwise authenticate
     // again and again without completing a handshake.
     for (const [other, { awaited, handshake: otherHandshake }] of this.#connections)
       if (awaited === 'region' && otherHandshake!.peer === handshake.peer) this.reject(other);
     const streamKeys = handshake.streamKeys();
-    this.#device.protect(connectionId, streamKeys.sending, streamKeys.receiving);
+    this.#device.protect(connection.id, streamKeys.sending, streamKeys.receiving);
     streamKeys.sending.fill(0);
     streamKeys.receiving.fill(0);
     const size = this.#sizes.sizeFor(handshake.peer);
     connection.size = size;
     try {
       connection.regions = this.#device.grantLinkRegions(
-        connectionId,
+        connection.id,
         this.#identity.registerCount,
         size.halvings,
       );
-      connection.rendezvousToken = this.#device.grant(connectionId, size.rendezvousBytes, 'read');
+      connection.rendezvousToken = this.#device.grant(connection.id, size.rendezvousBytes, 'read');
     } catch {
       return false; // The peer has disconnected, or memory is short. It may try again.
     }
@@ -292,15 +280,10 @@ export class PendingConnections {
       region.set(this.#sizes.encodeField(size), sizeFieldOffset);
       region.write(nicAddress, regionBytes - nicAddressBytes, 'latin1');
     }
-    return this.#device.send(connectionId, handshake.encodeRegion(region));
+    return this.#device.send(connection.id, handshake.encodeRegion(region));
   }
 
-  #establish(
-    connectionId: ConnectionId,
-    connection: PendingConnection,
-    handshake: Handshake,
-    bytes: Uint8Array,
-  ): boolean {
+  #establish(connection: PendingConnection, handshake: Handshake, bytes: Uint8Array): boolean {
     const region = handshake.decodeRegion(bytes);
     const tokensBytes = linkTokensBytes + tokenBytes;
     if (region === undefined || region.length < tokensBytes) return false;
@@ -311,7 +294,7 @@ export class PendingConnections {
     if (version === undefined) return false;
     const protocol = commonProtocol(this.#identity.version, version);
     if (protocol === undefined) {
-      this.reject(connectionId, describeMismatch(this.#identity.version, version));
+      this.reject(connection.id, describeMismatch(this.#identity.version, version));
       return true;
     }
     const sizeField = region.subarray(sizeFieldOffset, sizeFieldOffset + sizeFieldBytes);
@@ -321,7 +304,7 @@ export class PendingConnections {
       // Only a side with the wrong size closes the connection. If the other one did, its message could
       // be lost, and the next attempt would fail in the same way.
       if (this.#sizes.sizeFor(handshake.peer) !== connection.size)
-        this.reject(connectionId, otherLinkSize);
+        this.reject(connection.id, otherLinkSize);
       return true;
     }
     const remoteRegions = region.subarray(0, linkTokensBytes);
@@ -329,7 +312,7 @@ export class PendingConnections {
     const { sending, receiving } = handshake.macKeys();
     const { registerCount } = this.#identity;
     const isLinked = this.#device.link(
-      connectionId,
+      connection.id,
       registerCount,
       connection.regions!,
       remoteRegions,
@@ -340,14 +323,14 @@ export class PendingConnections {
     sending.fill(0);
     receiving.fill(0);
     if (!isLinked) return false;
-    this.#connections.delete(connectionId);
+    this.#connections.delete(connection.id);
     const rendezvousTokens = {
       local: connection.rendezvousToken!,
       remote: remoteRendezvousToken,
       bytes: size.rendezvousBytes,
     };
     const told = { release: version.release, protocol, ...decodeNicAddress(region) };
-    this.#events.onEstablished(handshake.peer, connectionId, rendezvousTokens, told, size);
+    this.#events.onEstablished(handshake.peer, connection.id, rendezvousTokens, told, size);
     return true;
   }
 }

@@ -12,7 +12,7 @@
  * not answered. Its sender's buffer then stays in use, so that all its later frames come through the ring. The
  * one frame is lost as if with a connection, and is requested again.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import {
   type ConnectionId,
   type Device,
@@ -87,7 +87,7 @@ export class RendezvousBuffer {
     const header = Buffer.alloc(8);
     header.writeUInt32LE(kind, 0);
     header.writeUInt32LE(bytes.length, 4);
-    const announcement = Buffer.concat([header, sha256(bytes)]);
+    const announcement = Buffer.concat([header, hash('sha256', bytes, 'buffer')]);
     const isSent = this.#port.send(rendezvousFrameKinds.ready, announcement);
     this.#isFree = !isSent;
     return isSent;
@@ -141,13 +141,9 @@ export class RendezvousBuffer {
     incoming.filledBytes += bytes.length;
     if (incoming.filledBytes < incoming.frame.length) return this.#readNext(incoming);
     this.#incoming = undefined;
-    if (!sha256(incoming.frame).equals(incoming.hash)) return false;
+    if (!hash('sha256', incoming.frame, 'buffer').equals(incoming.hash)) return false;
     this.#port.send(rendezvousFrameKinds.done, new Uint8Array(0));
     this.#port.onFrame(incoming.kind, incoming.frame);
     return true;
   }
-}
-
-function sha256(bytes: Uint8Array): Buffer {
-  return createHash('sha256').update(bytes).digest();
 }
