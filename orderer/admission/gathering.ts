@@ -13,6 +13,7 @@
  * waits, and 7 % lower without the first. The cost falls on clients that send at fixed times and never return: an
  * orderer cannot tell them from those that do, so their median latency is about a fifth longer.
  */
+import { countEnvelopes } from '../consensus/references.ts';
 import type { Reference, ReplicaId, Sequence } from '../consensus/types.ts';
 import type { Services } from '../services/services.ts';
 import { largeBatchEnvelopes } from './envelope-pool.ts';
@@ -143,8 +144,4 @@ export class Gathering {
     this.#cancelProposalTimer = undefined;
     this.#primaryDeadlineMs = Number.NEGATIVE_INFINITY;
   }
-}
-
-function countEnvelopes(batches: readonly Reference[]): number {
-  return batches.reduce((sum, { count }) => sum + count, 0);
 }

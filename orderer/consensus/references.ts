@@ -1,4 +1,4 @@
-/** Compares references to batches. */
+/** Compares and counts references to batches. */
 
 import type { BatchId, Reference } from './types.ts';
 
@@ -19,4 +19,10 @@ export function comesBefore(a: BatchId, b: BatchId): boolean {
   if (a.incarnation !== b.incarnation) return a.incarnation < b.incarnation;
   if (a.number !== b.number) return a.number < b.number;
   return a.digest < b.digest;
+}
+
+export function countEnvelopes(references: readonly Reference[]): number {
+  let envelopes = 0;
+  for (const { count } of references) envelopes += count;
+  return envelopes;
 }

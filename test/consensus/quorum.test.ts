@@ -19,7 +19,7 @@ t.test(
 
 t.test('quorum: agreedValue finds the value with enough votes at any positions', async (t) => {
   const values = ['x', undefined, 'y', 'z', 'y', 'y', 'x'];
-  const voteOf = (replica: number): string | undefined => values[replica];
-  t.equal(agreedValue(7, 3, voteOf), 'y');
-  t.equal(agreedValue(7, 4, voteOf), undefined);
+
+  t.equal(agreedValue(values, 3), 'y');
+  t.equal(agreedValue(values, 4), undefined);
 });

@@ -70,8 +70,8 @@ export const noFork: readonly Mutant[] = [
     id: 'M56',
     bug: 'accepts a decision that one replica reports',
     file: 'orderer/consensus/pbft/commit',
-    was: 'agreedValue(config.n, weakQuorum, (replica) => reportedDecisions[replica])',
-    becomes: 'agreedValue(config.n, 1, (replica) => reportedDecisions[replica])',
+    was: 'agreedValue(reportedDecisions, weakQuorum)',
+    becomes: 'agreedValue(reportedDecisions, 1)',
   },
   {
     id: 'M157',
@@ -250,8 +250,8 @@ export const noFork: readonly Mutant[] = [
     id: 'M14',
     bug: 'accepts a checkpoint as stable with one signature',
     file: 'orderer/consensus/shared/checkpoint',
-    was: 'const key = agreedValue(n, state.quorum,',
-    becomes: 'const key = agreedValue(n, 1,',
+    was: 'const key = agreedValue(keys, state.quorum)',
+    becomes: 'const key = agreedValue(keys, 1)',
   },
   {
     id: 'M17',

@@ -73,7 +73,7 @@ export function onDecided(state: Replica, from: ReplicaId, { sequence, digest }:
   }
   const { reportedDecisions } = slot;
   reportedDecisions[from] ??= digest;
-  const reported = agreedValue(config.n, weakQuorum, (replica) => reportedDecisions[replica]);
+  const reported = agreedValue(reportedDecisions, weakQuorum);
   slot.decided ??= reported;
 }
 

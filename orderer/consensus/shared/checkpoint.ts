@@ -6,13 +6,19 @@
  */
 
 import type { Input } from '../input.ts';
-import type { CheckpointCertificate, Reference, ReplicaId, Sequence } from '../types.ts';
+import type {
+  ChainPoint,
+  CheckpointCertificate,
+  Reference,
+  ReplicaId,
+  Sequence,
+} from '../types.ts';
 import { dropBatches, forgetOrdered, markOrdered } from './batch-pool.ts';
 import { assert } from './invariants.ts';
 import type { Checkpoint, Outbox } from './message.ts';
 import { agreedValue } from './quorum.ts';
 import { beginSpeedLimit } from './speed-limit.ts';
-import { findSlot, type PendingCheckpoint, type SharedSlot, type SharedState } from './state.ts';
+import { findSlot, type SharedSlot, type SharedState } from './state.ts';
 
 /** The view timeout halves whenever this many sequences have taken effect. */
 const timeoutHalvingInterval = 8;
@@ -107,7 +113,7 @@ export function onCheckpoint(
   if (certificate !== undefined) onCheckpointCertificate(state, certificate, out);
 }
 
-function checkpointKey({ height, tip, state }: Omit<PendingCheckpoint, 'signed'>): string {
+function checkpointKey({ height, tip, state }: ChainPoint): string {
   return `${height} ${tip} ${state}`;
 }
 
@@ -116,13 +122,13 @@ function buildCertificate(
   state: SharedState,
   sequence: Sequence,
 ): CheckpointCertificate | undefined {
-  const { n, checkpointInterval } = state.config;
+  const { checkpointInterval } = state.config;
   const messages = state.checkpoints.map((received) => {
     const message = received[(sequence / checkpointInterval) % received.length];
     return message?.sequence === sequence ? message : undefined;
   });
   const keys = messages.map((message) => message && checkpointKey(message));
-  const key = agreedValue(n, state.quorum, (replica) => keys[replica]);
+  const key = agreedValue(keys, state.quorum);
   if (key === undefined) return undefined;
   const { height, tip, state: digest } = messages[keys.indexOf(key)] as Checkpoint;
   const signatures = messages.flatMap((message, replica) =>

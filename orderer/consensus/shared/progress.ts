@@ -1,6 +1,7 @@
 /** What every protocol does with time, with a decision, and with the results that follow one. */
 
 import type { Input } from '../input.ts';
+import { countEnvelopes } from '../references.ts';
 import { recordShortfall } from '../turnout.ts';
 import type { Proposal } from '../types.ts';
 import { onCaughtUp } from './catch-up.ts';
@@ -8,7 +9,7 @@ import { onAssembled, onCertified } from './checkpoint.ts';
 import { assert, unreachable } from './invariants.ts';
 import type { Outbox } from './message.ts';
 import { hasPendingWork, measureTimeout } from './primary-watch.ts';
-import { awaitReturningClients, countEnvelopes } from './proposing.ts';
+import { awaitReturningClients } from './proposing.ts';
 import { beginRecovering } from './rollback-check.ts';
 import { refillSpeedLimit, useSpeedLimit } from './speed-limit.ts';
 import { isViewActive, type Peer, type SharedSlot, type SharedState } from './state.ts';

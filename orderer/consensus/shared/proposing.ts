@@ -9,6 +9,7 @@
 
 import { clockAheadMsMax } from '../../../ledger/types.ts';
 import type { ReplicaConfig } from '../config.ts';
+import { countEnvelopes } from '../references.ts';
 import { recordTurnout } from '../turnout.ts';
 import type { Proposal, Reference, Sequence } from '../types.ts';
 import { countFreeEnvelopes, fitsInBlock, hasFreeBatches, selectBatches } from './batch-pool.ts';
@@ -87,12 +88,6 @@ function proposalTime({ agreedTime, clock, peers, weakQuorum, config }: SharedSt
  * orderer serves fewer single requests than this in a pace interval, so it does not slow them.
  */
 const smallProposalEnvelopesMax = 999;
-
-export function countEnvelopes(references: readonly Reference[]): number {
-  let envelopes = 0;
-  for (const { count } of references) envelopes += count;
-  return envelopes;
-}
 
 /** Call at each decision: its clients are about to be answered, and may submit again. */
 export function awaitReturningClients(state: SharedState, proposal: Proposal): void {

@@ -1,26 +1,17 @@
 /** Counts votes. The thresholds come from the fault model of the channel (pbft/protocol.md §1). */
 
-/** The number of replicas that vote for this value. */
-export function countVotes<T>(
-  n: number,
-  value: T,
-  voteOf: (replica: number) => T | undefined,
-): number {
-  let votes = 0;
-  for (let replica = 0; replica < n; replica++) if (voteOf(replica) === value) votes++;
-  return votes;
-}
-
-/** The value that at least `threshold` of n replicas vote for, or undefined. */
+/** The value that at least `threshold` replicas vote for, or undefined. `votes`: by replica. */
 export function agreedValue<T>(
-  n: number,
+  votes: readonly (T | undefined)[],
   threshold: number,
-  voteOf: (replica: number) => T | undefined,
 ): T | undefined {
   // Such a value has a vote among the first n − threshold + 1 replicas.
-  for (let replica = 0; replica <= n - threshold; replica++) {
-    const value = voteOf(replica);
-    if (value !== undefined && countVotes(n, value, voteOf) >= threshold) return value;
+  for (let replica = 0; replica <= votes.length - threshold; replica++) {
+    const value = votes[replica];
+    if (value === undefined) continue;
+    let count = 0;
+    for (const other of votes) if (other === value) count++;
+    if (count >= threshold) return value;
   }
   return undefined;
 }

@@ -6,6 +6,7 @@
 import type { ReplicaConfig } from '../config.ts';
 import type { Turnout } from '../turnout.ts';
 import type {
+  ChainPoint,
   CheckpointCertificate,
   Digest,
   Proposal,
@@ -193,7 +194,7 @@ export type SpeedLimit = {
 };
 
 /** A checkpoint of our own; `signed` once its signature was asked for. */
-export type PendingCheckpoint = Omit<Checkpoint, 'kind' | 'proof'> & { signed: boolean };
+export type PendingCheckpoint = ChainPoint & { signed: boolean };
 
 export type BatchPool = {
   readonly batches: Map<Digest, PooledBatch>;

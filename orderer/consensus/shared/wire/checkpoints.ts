@@ -2,18 +2,16 @@
 
 import { ByteReader, ByteWriter, fromHex, toHex } from '../../../encoding/bytes.ts';
 import type { CodecContext } from '../../interface.ts';
-import type { CheckpointCertificate } from '../../types.ts';
+import type { ChainPoint, CheckpointCertificate } from '../../types.ts';
 
 const proofBytesMax = 128;
-
-type CheckpointBody = Omit<CheckpointCertificate, 'signatures'>;
 
 /** The signed bytes of every message begin with its kind and the epoch. Its body follows. */
 export function beginSignedBody(context: CodecContext, kind: string): ByteWriter {
   return new ByteWriter(1024).text(`verbatim/${kind}/1`).raw(context.epoch);
 }
 
-export function writeCheckpointBody(writer: ByteWriter, checkpoint: CheckpointBody): void {
+export function writeCheckpointBody(writer: ByteWriter, checkpoint: ChainPoint): void {
   writer
     .u64(checkpoint.sequence)
     .u64(checkpoint.height)
@@ -21,7 +19,7 @@ export function writeCheckpointBody(writer: ByteWriter, checkpoint: CheckpointBo
     .digest(checkpoint.state);
 }
 
-export function readCheckpointBody(reader: ByteReader): CheckpointBody {
+export function readCheckpointBody(reader: ByteReader): ChainPoint {
   return {
     sequence: reader.u64(),
     height: reader.u64(),
