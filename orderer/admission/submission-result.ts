@@ -11,24 +11,18 @@ import { type ChainView, findPlace } from './chain-lookup.ts';
 import type { PendingBatch } from './pending-batch.ts';
 
 type EnvelopeResult =
-  | Extract<ItemResult, { kind: 'admitted' }>
-  | {
-      readonly kind: 'rejected';
-      readonly id: string | undefined;
-      readonly code: RejectionCode;
-      /** The cause, if the code does not say all. */
-      readonly why: string | undefined;
-      readonly place: Place | undefined;
-    };
+  Extract<ItemResult, { kind: 'admitted' }> | (Rejection & { readonly id: string | undefined });
 
 /** Rows [from, to) were added to `pending`. */
 type Run = { readonly from: number; readonly to: number; readonly pending: PendingBatch };
 
 /** `why`: the cause, if the code does not say all. `place`: where the chain has its ID. */
-type Rejection = Pick<
-  Extract<EnvelopeResult, { kind: 'rejected' }>,
-  'kind' | 'code' | 'why' | 'place'
->;
+type Rejection = {
+  readonly kind: 'rejected';
+  readonly code: RejectionCode;
+  readonly why: string | undefined;
+  readonly place: Place | undefined;
+};
 
 /** With any other code the envelope may be a stranger's, who must not learn that the chain has its ID. */
 const codesWithPlace: readonly RejectionCode[] = ['identity-conflict', 'pruned', 'catching-up'];

@@ -28,11 +28,11 @@ import { DuplicateWindow, readNewestEnvelopeIds } from './duplicate-window.ts';
 import { createStaleBatches } from './earlier-versions.ts';
 import type { StaleBatches, StaleBatchesDependencies } from './stale-batches.ts';
 
-export type BlocksOptions = CertificationOptions & {
-  readonly checkpointInterval: number;
-  readonly duplicateWindow: number;
-  readonly blockEnvelopesMax: number;
-} & Pick<ChannelSettings, 'pruning' | 'strictBlocks'>;
+export type BlocksOptions = CertificationOptions &
+  Pick<
+    ChannelSettings,
+    'checkpointInterval' | 'duplicateWindow' | 'blockEnvelopesMax' | 'pruning' | 'strictBlocks'
+  >;
 
 export type BlocksDependencies = AssemblerDependencies &
   Pick<Services, 'onProgress' | 'onFatal' | 'summaries'> &

@@ -6,6 +6,7 @@
  * Every peer is asked for every damaged block, each at its own pace, and the first valid copy counts. So a peer
  * that is slow, refuses or lies delays no other one. The cost is that a block may arrive from all of them.
  */
+
 import { lastConfigOf } from '../../client/light/configs.ts';
 import { blockBytesLimit } from '../../ledger/config/limits.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
@@ -20,6 +21,7 @@ import {
   type VerificationContext,
   verifyCopy,
 } from '../verification/received-blocks.ts';
+import type { BlockSource } from './download.ts';
 import { type BlockRange, blocksPerResponseMax, decodeBlocksResponse } from './peer-source.ts';
 
 type RepairContext = VerificationContext & Pick<Services, 'store' | 'log'>;
@@ -191,19 +193,15 @@ export class BlockRepair {
   }
 }
 
-type PublicChain = {
-  blocks(from: BlockNumber, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]>;
-};
-
 /** New blocks wait for `repairFrom`. So it returns after this many refusals, and the next call continues there. */
 const refusalsPerCall = 16;
-const nextByChain = new WeakMap<PublicChain, BlockNumber>();
+const nextByChain = new WeakMap<BlockSource, BlockNumber>();
 
 /**
  * Asks the public chain of another orderer for the damaged blocks, for an orderer that has no peers. Rejects if a
  * copy is invalid, or a config stays unknown: later blocks cannot be verified without it.
  */
-export async function repairFrom(context: RepairContext, chain: PublicChain): Promise<void> {
+export async function repairFrom(context: RepairContext, chain: BlockSource): Promise<void> {
   const { configs } = context;
   for (let refusals = 0; refusals < refusalsPerCall;) {
     const range = findDamagedRange(

@@ -253,16 +253,12 @@ export class Stages {
     const { settings, consenters, sequence, faultModel } = epoch.config;
     return new PayloadStage(
       {
+        ...settings,
         epoch: epoch.id,
         self,
         n: faultModel.n,
         faultModel,
-        window: settings.window,
         configSequence: sequence,
-        strictBlocks: settings.strictBlocks,
-        batchEnvelopesMax: settings.batchEnvelopesMax,
-        batchBytesMax: settings.batchBytesMax,
-        blockBytesPreferred: settings.blockBytesPreferred,
         verify: verifiersOf(settings),
         perOriginBytesMax: () => 2 * poolBytesMax(epoch.config),
         settledBytesMax: () => poolBytesMax(epoch.config) / 2,

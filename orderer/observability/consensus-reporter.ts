@@ -31,9 +31,7 @@ export type ReporterDependencies = {
 export class ConsensusReporter {
   readonly #ids: readonly number[];
   readonly #status: ConsensusStatus;
-  readonly #log: Log;
-  readonly #metrics: Metrics;
-  readonly #onClusterReport: ReporterDependencies['onClusterReport'];
+  readonly #dependencies: ReporterDependencies;
   #cluster: ClusterReport | undefined;
   /** The values of the last report. */
   #view: View;
@@ -46,12 +44,10 @@ export class ConsensusReporter {
   constructor(
     consenters: readonly Pick<Consenter, 'id'>[],
     status: ConsensusStatus,
-    { log, metrics, onClusterReport }: ReporterDependencies,
+    dependencies: ReporterDependencies,
   ) {
     this.#ids = consenters.map(({ id }) => id);
-    this.#log = log;
-    this.#metrics = metrics;
-    this.#onClusterReport = onClusterReport;
+    this.#dependencies = dependencies;
     this.#status = status;
     this.#view = status.view;
     this.#requestedView = status.requestedView;
@@ -63,13 +59,13 @@ export class ConsensusReporter {
    * number.
    */
   reportSuspicion({ code, replica, ...details }: FaultReport): void {
+    const { log, metrics } = this.#dependencies;
     const orderer = this.#ids[replica ?? -1];
     const name = `suspicions.${code}.${orderer ?? 'all'}`;
-    this.#metrics.count(name);
-    const isLogged = Number.isInteger(Math.log2(this.#metrics.get(name)));
-    if (isLogged)
-      this.#log({ level: 'warn', message: 'suspicion', what: code, orderer, ...details });
-    else this.#log.debug?.('suspicion', { reason: code, orderer, ...details });
+    metrics.count(name);
+    const isLogged = Number.isInteger(Math.log2(metrics.get(name)));
+    if (isLogged) log({ level: 'warn', message: 'suspicion', what: code, orderer, ...details });
+    else log.debug?.('suspicion', { reason: code, orderer, ...details });
   }
 
   /** Call after each tick, and whenever the replica tells its status, which it does at each change of its view. */
@@ -84,7 +80,7 @@ export class ConsensusReporter {
     }
     if (view > this.#view) this.#logView('info', 'view entered', view);
     if (isPrimarySlow && view > this.#slowPrimaryView) {
-      this.#metrics.count('slowPrimaries');
+      this.#dependencies.metrics.count('slowPrimaries');
       this.#logView('warn', 'primary is slow', view);
       this.#slowPrimaryView = view;
     }
@@ -126,7 +122,7 @@ export class ConsensusReporter {
       connected: peers.map(({ connected }) => connected),
       ...(withoutCounter.length > 0 && { withoutCounter }),
     };
-    this.#onClusterReport?.(this.#cluster);
+    this.#dependencies.onClusterReport?.(this.#cluster);
   }
 
   #lacksCounter(replica: ReplicaId): boolean {
@@ -137,6 +133,6 @@ export class ConsensusReporter {
 
   #logView(level: LogLevel, message: string, view: View, details?: object): void {
     const primary = this.#ids[this.#status.primaryOf(view)];
-    this.#log({ level, message, view, primary, ...details });
+    this.#dependencies.log({ level, message, view, primary, ...details });
   }
 }

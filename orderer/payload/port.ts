@@ -1,5 +1,7 @@
 /** Options, dependencies and callbacks of the payload stage. */
+
 import type { ConfigRejection } from '../../ledger/config/config.ts';
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import type { PublicKey } from '../../ledger/crypto-interface.ts';
 import type { FaultModel } from '../../ledger/fault-model.ts';
 import type { Attestation, BatchNumber, Reference, ReplicaId } from '../consensus/types.ts';
@@ -7,17 +9,15 @@ import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { Services } from '../services/services.ts';
 import type { SigningQueue } from '../signing/signing-queue.ts';
 
-export type PayloadOptions = {
+export type PayloadOptions = Pick<
+  ChannelSettings,
+  'window' | 'strictBlocks' | 'batchEnvelopesMax' | 'batchBytesMax' | 'blockBytesPreferred'
+> & {
   readonly faultModel: FaultModel;
   readonly epoch: Uint8Array;
   readonly self: ReplicaId;
   readonly n: number;
-  readonly window: number;
   readonly configSequence: number;
-  readonly strictBlocks: boolean;
-  readonly batchEnvelopesMax: number;
-  readonly batchBytesMax: number;
-  readonly blockBytesPreferred: number;
   /**
    * Replicas that verify the signatures of envelopes: none besides the origin, b+1 on behalf of all,
    * or all.

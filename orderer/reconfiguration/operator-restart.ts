@@ -27,7 +27,7 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { Epoch } from '../epoch/epoch.ts';
-import { BlockKeeper } from '../restart/block-keeper.ts';
+import { BlockKeeper, whenJournalled } from '../restart/block-keeper.ts';
 import type { ChannelEnvironment } from './environment.ts';
 import type { FetchGuard } from './fetch-guard.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
@@ -201,6 +201,6 @@ export class OperatorRestart {
       fetchGuard.follow({ number: header.number, hash: toHex(headerHash(crypto.sha256, header)) });
     const message = `restart ${block ? 'announced' : 'begun'}: this orderer votes no more in this epoch`;
     log({ level: 'warn', message, ...(block && { block: block.header.number }) });
-    await new Promise<void>((resolve) => channel().services.journal.whenDurable(resolve));
+    await whenJournalled(channel());
   }
 }

@@ -52,6 +52,10 @@ function approvedBytes({ sha256 }: Crypto, blocks: readonly Uint8Array[], scope:
   return concat([purpose, scope.epoch, sha256(encodeList(blocks)), scope.challenge]);
 }
 
+/** Resolves when all records that the journal has been given are durable. */
+export const whenJournalled = ({ services }: Channel): Promise<void> =>
+  new Promise((resolve) => services.journal.whenDurable(resolve));
+
 const numberOf = (block: Uint8Array): number => parseBlockHeader(block)?.number ?? 0;
 
 export class BlockKeeper {
@@ -76,12 +80,12 @@ export class BlockKeeper {
 
   async report(): Promise<VotedBlocksJson> {
     const channel = this.#dependencies.channel();
-    const { configs, journal } = channel.services;
+    const { configs } = channel.services;
     if (configs.newest.block !== channel.config.block) return { blocks: [], mayVote: true };
     const mayVote = channel.consensus.self >= 0 && !channel.consensus.recovering;
     const report = await this.#reportBlocks(channel);
     // Otherwise this orderer would vote again after a crash.
-    if (!mayVote) await new Promise<void>((resolve) => journal.whenDurable(resolve));
+    if (!mayVote) await whenJournalled(channel);
     return { ...report, mayVote };
   }
 
@@ -101,8 +105,7 @@ export class BlockKeeper {
     const verdict = this.#findRefusal(channel, blocks.slice(0, checked.accepted), false) ?? checked;
     const valid = channel.config.consortium ? blocks.slice(0, verdict.accepted) : [];
     const signed = valid.filter((block) => this.#signed.has(numberOf(block)));
-    if (signed.length > 0)
-      await new Promise<void>((resolve) => channel.services.journal.whenDurable(resolve));
+    if (signed.length > 0) await whenJournalled(channel);
     return addSignatures(verdict, channel, signed);
   }
 
@@ -121,7 +124,7 @@ export class BlockKeeper {
       this.#signed.set(numberOf(block), Uint8Array.from(block));
       journal.append(recordKinds.keptBlock, horizon, 0, [block]);
     }
-    await new Promise<void>((resolve) => journal.whenDurable(resolve));
+    await whenJournalled(channel);
     const message = 'restart begun: this orderer votes no more in this epoch';
     log({ level: 'warn', message, signedBlocks: blocks.length });
     return addSignatures(verdict, channel, blocks);

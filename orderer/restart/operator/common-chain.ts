@@ -2,8 +2,7 @@
 
 import { isUnusableCounter } from '../../../api/formats/json-types.ts';
 import { Failure } from '../../../base/failure.ts';
-import { escapeForTerminal } from '../../../base/terminal-text.ts';
-import { toUtf8 } from '../../../ledger/protobuf.ts';
+import { escapeText } from '../../../base/terminal-text.ts';
 import { isLossAccepted } from '../choose-blocks.ts';
 import { dissentersMax, refusalsMax, type StoppedChannel } from '../restart-plan.ts';
 import { idsOf } from './choose-chain.ts';
@@ -233,5 +232,5 @@ const describe = ({ members, problems }: ChannelSurvey): string =>
     }),
     ...problems,
   ]
-    .map((line) => escapeForTerminal(toUtf8(line)))
+    .map(escapeText)
     .join('\n');

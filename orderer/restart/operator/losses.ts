@@ -1,11 +1,11 @@
 /** Tells the operator what a restart keeps and what it would lose, for REST and for Fabric. */
+
 import { Failure } from '../../../base/failure.ts';
-import { escapeForTerminal } from '../../../base/terminal-text.ts';
+import { escapeText } from '../../../base/terminal-text.ts';
 import { toHex } from '../../../base/text.ts';
 import { headerHash, parseBlock } from '../../../ledger/block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../../ledger/envelope.ts';
-import { toUtf8 } from '../../../ledger/protobuf.ts';
 import type { Loss } from '../choose-blocks.ts';
 import type { RestartPlan } from '../restart-plan.ts';
 
@@ -33,10 +33,7 @@ export function describePlan(
     return [heading + note, ...lines.slice(0, lines.length - omitted), ...rest];
   });
   // Most of the text comes from orderers, so it may contain control characters.
-  return [
-    ...(kept.length > 0 ? [keptLine] : []),
-    ...lossLines.map((line) => escapeForTerminal(toUtf8(line))),
-  ];
+  return [...(kept.length > 0 ? [keptLine] : []), ...lossLines.map(escapeText)];
 }
 
 function describeLoss(channel: string, { id, why, blocks, transactions }: Loss): string[] {
@@ -72,7 +69,7 @@ export function refusalFailure(
   const problem = `The chain restart of "${channel}" is unfinished: run the same command again. If an orderer keeps failing, stop it and name it as lost, which gives up the blocks that only it has.`;
   // The reasons come from orderers, so they may contain control characters.
   const lines = refusals.map(({ id, why }) =>
-    escapeForTerminal(toUtf8(`Consenter ${id} has not ${result}: ${why}.`)),
+    escapeText(`Consenter ${id} has not ${result}: ${why}.`),
   );
   return new Failure('rejected', [problem, ...lines].join('\n'));
 }
