@@ -17,7 +17,7 @@ const retryMsMin = 20;
 const retryMsMax = 1000;
 const askTimeoutMs = 5000;
 
-export type CounterClientOptions = {
+type CounterClientOptions = {
   readonly socket: string;
   readonly channel: string;
   /** The status has another kind, cause or instance. */

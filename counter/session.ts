@@ -15,7 +15,7 @@ import { compareVotes } from './report.ts';
 /** A core makes one call at a time, so only a defect reaches this. */
 const waitingCallsMax = 1024;
 
-export type SessionLink = {
+type SessionLink = {
   /** Is called only while connected, and not again before `answered` or `disconnected`. */
   send(call: CounterCall): void;
   /** The counter has forgotten a report that it gave. The session renews it. */

@@ -4,7 +4,7 @@ import { isIPv4, type Socket } from 'node:net';
 import { endianness } from 'node:os';
 import { loadAddon } from './addon.ts';
 
-export type Endpoints = Pick<Socket, 'localAddress' | 'localPort' | 'remoteAddress' | 'remotePort'>;
+type Endpoints = Pick<Socket, 'localAddress' | 'localPort' | 'remoteAddress' | 'remotePort'>;
 
 type Addon = {
   socketOwner(address: string, port: number, peer: string, peerPort: number): number | undefined;

@@ -37,7 +37,7 @@ export const defaultSocketOf = (folder: string): string => join(folder, 'socket'
 /** True if the folder has a key, whatever its state is. */
 export const hasCounter = (folder: string): boolean => existsSync(keyFileIn(folder));
 
-export type CreateOptions = {
+type CreateOptions = {
   /** True if it may be copied to its machine until its first start. Only one copy may ever be started. */
   readonly isMovable?: boolean;
   readonly privateKey?: KeyObject;

@@ -11,7 +11,7 @@ import { channelsMax } from './state-file.ts';
 const connectionsMax = channelsMax;
 const ownerAndGroup = 0o660;
 
-export type ServerOptions = {
+type ServerOptions = {
   readonly counters: Pick<OpenFolder, 'call' | 'sync'>;
   readonly path: string;
   /** A write has failed, and may or may not be on the disk. The server has stopped. */

@@ -189,10 +189,7 @@ export function admitRun(
       for (; at < to; at++) result.reject(at, 'pool-full');
       return;
     }
-    const bytes =
-      (rows.offset[at + count - 1] as number) -
-      (rows.offset[at] as number) +
-      (rows.length[at + count - 1] as number);
+    const bytes = rows.offset[at + count - 1]! - rows.offset[at]! + rows.length[at + count - 1]!;
     const pending = pool.openBatch;
     if (pool.hasRoom(bytes, count) && pool.add(list, rows, at, count)) {
       pending.isCertificateAwaited ||= result.isCertificateAwaited;
@@ -233,6 +230,6 @@ function joinOrReject(
 }
 
 function envelopeAt(list: Uint8Array, rows: Columns, row: number): Uint8Array {
-  const offset = rows.offset[row] as number;
-  return list.subarray(offset, offset + (rows.length[row] as number));
+  const offset = rows.offset[row]!;
+  return list.subarray(offset, offset + rows.length[row]!);
 }

@@ -64,7 +64,7 @@ export async function findConflicts(
     const orderedEnvelope = blocks.get(place.block)?.[place.index];
     if (orderedEnvelope === undefined)
       conflicts.push({ row, place, code: chain.isPruned(place.block) ? 'pruned' : 'catching-up' });
-    else if (!equalBytes(orderedEnvelope, items[row] as Uint8Array)) {
+    else if (!equalBytes(orderedEnvelope, items[row]!)) {
       conflicts.push({ row, place, code: 'identity-conflict' });
     }
   }

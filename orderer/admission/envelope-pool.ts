@@ -143,11 +143,11 @@ export class EnvelopePool {
     // The other orderers scan a batch into columns like these, and reject one with more envelopes.
     const countMax = Math.min(batchEnvelopesMax, rows.rowsMax);
     const end = Math.min(to, from + countMax - this.openBatch.count);
-    const firstBytes = this.openBatch.count === 0 && from < end ? (rows.length[from] as number) : 0;
+    const firstBytes = this.openBatch.count === 0 && from < end ? rows.length[from]! : 0;
     let room =
       Math.min(batchBytesMax, Math.max(batchBytesPreferred, firstBytes)) - this.openBatch.bytes;
     let row = from;
-    while (row < end && (rows.length[row] as number) <= room) room -= rows.length[row++] as number;
+    while (row < end && rows.length[row]! <= room) room -= rows.length[row++]!;
     return row - from;
   }
 
@@ -172,7 +172,7 @@ export class EnvelopePool {
     const offsets = rows.offset.subarray(from, from + count);
     const lengths = rows.length.subarray(from, from + count);
     const size = { count: openBatch.count + count, bytes: openBatch.bytes };
-    for (let row = 0; row < count; row++) size.bytes += lengths[row] as number;
+    for (let row = 0; row < count; row++) size.bytes += lengths[row]!;
     this.#memory.reserve(size, openBatch.bytes);
     const room = this.#memory.envelopes.subarray(openBatch.bytes);
     this.#lengths.set(lengths, openBatch.count);

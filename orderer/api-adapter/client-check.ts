@@ -50,7 +50,7 @@ export async function submitChecked(
     const item = (result as ListResult).item(positions.get(index) as number);
     const isInvalid = item.kind === 'rejected' && item.code === 'bad-signature';
     if (!isInvalid || ++explainedCount > explainedMax) return item;
-    return { ...item, ...rules.explainSignature(envelopes[index] as Uint8Array) };
+    return { ...item, ...rules.explainSignature(envelopes[index]!) };
   };
   return {
     count: envelopes.length,

@@ -7,7 +7,7 @@ import { type ConsensusStatus, reachedByOthers } from '../consensus/status.ts';
 import type { Log } from '../observability/log.ts';
 import { msUntilMultiple, repeatAligned } from '../runtime/aligned-timers.ts';
 
-export type ReadinessSources = {
+type ReadinessSources = {
   readonly consensus: () => ConsensusStatus;
   readonly checks: () => readonly Check[];
   readonly log: Log;

@@ -18,7 +18,7 @@ import { counterStatus } from './counter-status.ts';
 
 type Request = NonNullable<ReturnType<typeof parseRequest>>;
 
-export type StepAccess = {
+type StepAccess = {
   /** True if the server has authenticated the operator by something that no other orderer can have seen. */
   readonly isOperatorProved: boolean;
   /** For an orderer whose ledger is older than the config that lists it. */

@@ -89,7 +89,7 @@ export class BlockSigner {
    */
   #request(own: OwnSignature): void {
     const { signatories, signing, store } = this.#dependencies;
-    const name = signatories[this.#self] as SignerName;
+    const name = signatories[this.#self]!;
     const consenter = name.creator === undefined ? name.id : 0;
     const identifierHeader = signerHeader(name, this.#nonce);
     const { number, metadataValue, headerDer } = own.block;
@@ -112,7 +112,7 @@ export class BlockSigner {
   signUrgent(): void {
     const { demand } = this.#dependencies;
     while (this.#comparedCount < this.#recent.length) {
-      const own = this.#recent[this.#comparedCount++] as OwnSignature;
+      const own = this.#recent[this.#comparedCount++]!;
       const waiting: ReplicaId[] = [];
       const others: ReplicaId[] = [];
       for (const peer of own.owedTo)

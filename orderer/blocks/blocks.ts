@@ -28,13 +28,13 @@ import { DuplicateWindow, readNewestEnvelopeIds } from './duplicate-window.ts';
 import { createStaleBatches } from './earlier-versions.ts';
 import type { StaleBatches, StaleBatchesDependencies } from './stale-batches.ts';
 
-export type BlocksOptions = CertificationOptions &
+type BlocksOptions = CertificationOptions &
   Pick<
     ChannelSettings,
     'checkpointInterval' | 'duplicateWindow' | 'blockEnvelopesMax' | 'pruning' | 'strictBlocks'
   >;
 
-export type BlocksDependencies = AssemblerDependencies &
+type BlocksDependencies = AssemblerDependencies &
   Pick<Services, 'onProgress' | 'onFatal' | 'summaries'> &
   Pick<StaleBatchesDependencies, 'epoch' | 'configs'> &
   CertificationDependencies & { readonly port: BlocksPort };
@@ -207,7 +207,7 @@ export class BlocksStage {
     const { sequence: newest, chain } = this.#state;
     if (sequence >= newest) return chain.height;
     if (sequence <= newest - this.#heights.length) return 0;
-    return this.#heights[sequence % this.#heights.length] as number;
+    return this.#heights[sequence % this.#heights.length]!;
   }
 
   #recordHeight(): void {

@@ -33,7 +33,7 @@ import {
   signatureFrame,
 } from './signature-frames.ts';
 
-export type Signatory = SignerName & { readonly key: PublicKey };
+type Signatory = SignerName & { readonly key: PublicKey };
 
 export type CertifierDependencies = Pick<Services, 'trace' | 'verifyAll' | 'signatureFile'> & {
   readonly signatories: readonly Signatory[];
@@ -85,7 +85,7 @@ const resendTicks = 20;
  */
 const askedReplicasMin = 3;
 
-export type AddressedFrame = {
+type AddressedFrame = {
   readonly to: readonly ReplicaId[] | 'all';
   readonly frame: Uint8Array;
 };
@@ -185,7 +185,7 @@ export class Certifier {
   /** The replica that this header names, or −1. */
   #findSigner(header: Uint8Array): ReplicaId {
     for (let replica = 0; replica < this.#prefixes.length; replica++) {
-      const prefix = this.#prefixes[replica] as Uint8Array;
+      const prefix = this.#prefixes[replica]!;
       if (header.length === prefix.length + nonceBytes && hasBytesAt(header, 0, prefix))
         return replica;
     }
@@ -273,14 +273,14 @@ export class Certifier {
   #addSignatures(candidates: readonly Candidate[]): ReplicaId[] {
     const { signatories, verifyAll = verifyEach } = this.#dependencies;
     const validity = verifyAll(
-      candidates.map(({ received }) => (signatories[received.replica] as Signatory).key),
+      candidates.map(({ received }) => signatories[received.replica]!.key),
       candidates.map(({ received }) => received.signed),
       candidates.map(({ received }) => received.frame.signature),
     );
     const invalid: ReplicaId[] = [];
     candidates.forEach(({ uncertified, received: { replica, frame } }, row) => {
       const { number, identifierHeader, signature } = frame;
-      const { id, creator } = signatories[replica] as Signatory;
+      const { id, creator } = signatories[replica]!;
       const consenter = creator === undefined ? id : 0;
       if (validity[row] === 1)
         this.#count(uncertified, replica, { consenter, identifierHeader, signature });

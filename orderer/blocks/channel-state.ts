@@ -22,7 +22,7 @@ type IncarnationState = {
 /** The two newest incarnations of an origin, newest first. */
 type OriginState = IncarnationState[];
 
-export type ChainTip = {
+type ChainTip = {
   /** Number of blocks. */
   height: number;
   /** Header hash of the newest block. */
@@ -57,12 +57,10 @@ export class ChannelState {
   /** True if a batch with this number may still take effect, now or after other batches. */
   canTakeEffect(batch: BatchNumber): boolean {
     const { origin, incarnation, number } = batch;
-    const incarnations = this.#origins[origin] as OriginState;
+    const incarnations = this.#origins[origin]!;
     const state = this.#incarnationOf(batch);
     if (state === undefined)
-      return (
-        incarnations.length < 2 || incarnation > (incarnations[1] as IncarnationState).incarnation
-      );
+      return incarnations.length < 2 || incarnation > incarnations[1]!.incarnation;
     if (number > state.highestNumber) return true;
     return number > state.highestNumber - this.#window && !this.#hasTakenEffect(state, number);
   }
@@ -79,7 +77,7 @@ export class ChannelState {
 
   #hasTakenEffect({ effectiveBits }: IncarnationState, number: number): boolean {
     const slot = number % this.#window;
-    return ((effectiveBits[slot >> 3] as number) & (1 << (slot & 7))) !== 0;
+    return (effectiveBits[slot >> 3]! & (1 << (slot & 7))) !== 0;
   }
 
   /**
@@ -98,7 +96,7 @@ export class ChannelState {
     const { origin, incarnation, number } = reference;
     let state = this.#incarnationOf(reference);
     if (state === undefined) {
-      const incarnations = this.#origins[origin] as OriginState;
+      const incarnations = this.#origins[origin]!;
       state = { incarnation, highestNumber: 0, effectiveBits: new Uint8Array(this.#window / 8) };
       incarnations.push(state);
       incarnations.sort((a, b) => b.incarnation - a.incarnation);
@@ -114,7 +112,7 @@ export class ChannelState {
   #setBit({ effectiveBits }: IncarnationState, number: number, value: boolean): void {
     const slot = number % this.#window;
     const bit = 1 << (slot & 7);
-    const byte = effectiveBits[slot >> 3] as number;
+    const byte = effectiveBits[slot >> 3]!;
     effectiveBits[slot >> 3] = value ? byte | bit : byte & ~bit;
   }
 
@@ -123,8 +121,7 @@ export class ChannelState {
     origin,
     incarnation,
   }: Omit<BatchNumber, 'number'>): IncarnationState | undefined {
-    for (const state of this.#origins[origin] as OriginState)
-      if (state.incarnation === incarnation) return state;
+    for (const state of this.#origins[origin]!) if (state.incarnation === incarnation) return state;
     return undefined;
   }
 

@@ -83,7 +83,7 @@ export class DuplicateWindow {
 
   #removeOldestBlock(): void {
     const max = this.#envelopeIdsMax;
-    const count = this.#blockCounts[this.#oldest] as number;
+    const count = this.#blockCounts[this.#oldest]!;
     const untilEnd = Math.min(count, max - this.#oldest);
     this.#remove(this.#ring, this.#oldest, untilEnd);
     if (untilEnd < count) this.#remove(this.#ring, 0, count - untilEnd);

@@ -79,7 +79,7 @@ export class SignatureDemand {
 
   /** The frame that tells a peer the demand of this orderer. */
   encode(): Uint8Array {
-    return Uint8Array.of(demands.indexOf(this.#demands[this.#self] as Demand));
+    return Uint8Array.of(demands.indexOf(this.#demands[this.#self]!));
   }
 
   /** False if no correct replica would send this frame. */

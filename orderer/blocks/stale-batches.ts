@@ -22,7 +22,7 @@ import type { RememberedIds, Services } from '../services/services.ts';
 import { type DuplicateWindow, indexSummary } from './duplicate-window.ts';
 import { horizonOf } from './horizon.ts';
 
-export type StaleBatchesOptions = Pick<ChannelSettings, 'pruning'> & {
+type StaleBatchesOptions = Pick<ChannelSettings, 'pruning'> & {
   readonly n: number;
 };
 

@@ -32,7 +32,7 @@ export type CatchUpDependencies = BlockRepairDependencies &
     readonly port: CatchUpPort;
   };
 
-export interface CatchUpPort extends BlockTarget {
+interface CatchUpPort extends BlockTarget {
   /** Channel state after a sequence; undefined if it is not in memory. */
   stateAt(sequence: Sequence): Uint8Array | undefined;
   onInvalidBlocks(peer: PeerId): void;

@@ -7,7 +7,7 @@ import type { Services } from '../services/services.ts';
 import type { PeerId } from '../transport/transport.ts';
 
 /** Reads the response and passes each of its frames to `send`, which copies it. */
-export type Respond = (send: (frame: Uint8Array) => void) => Promise<void>;
+type Respond = (send: (frame: Uint8Array) => void) => Promise<void>;
 
 type ThrottleServices = Pick<Services, 'transport' | 'log' | 'trace'>;
 type Request = { readonly kind: number; readonly respond: Respond };

@@ -12,7 +12,7 @@ import { Download, type DownloadPort } from './download.ts';
 import { type PeerPort, PeerSource, responseBytes } from './peer-source.ts';
 import { ResponseBuffers } from './response-buffers.ts';
 
-export interface StateTransferPort extends DownloadPort<PeerSource>, PeerPort {
+interface StateTransferPort extends DownloadPort<PeerSource>, PeerPort {
   stateDigest(state: Uint8Array): string;
   /** Ledger and state have reached the certificate. */
   onComplete(certificate: CheckpointCertificate, state: Uint8Array): void;

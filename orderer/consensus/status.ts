@@ -85,7 +85,7 @@ export function reachedByOthers(
   return Math.max(provenSequence, reported[liarsMax(faultModel, silentCount)] ?? 0);
 }
 
-export type Role = 'primary' | 'backup' | 'changing' | 'recovering';
+type Role = 'primary' | 'backup' | 'changing' | 'recovering';
 
 /** A peer that has not reported yet is taken to be in the view of this replica. */
 export function roleOf(consensus: ConsensusStatus, replica: ReplicaId): Role {

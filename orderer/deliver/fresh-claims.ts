@@ -65,7 +65,7 @@ export class FreshClaims {
 
   /** Ignores an answer to a question that was not asked, or is older than the last answer. */
   onAnswer(index: number, round: number, claim: number): void {
-    const source = this.#sources[index] as Source;
+    const source = this.#sources[index]!;
     if (round <= source.answeredRound || round > source.askedRound) return;
     source.answeredRound = round;
     source.claim = claim;

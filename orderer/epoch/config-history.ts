@@ -27,7 +27,7 @@ export class ConfigHistory {
   /** The config in force at this block. A config block is signed under the previous config. */
   at(number: BlockNumber): ChannelConfig {
     const config = this.#configs.findLast(({ block }) => block < number);
-    return config ?? (this.#configs[0] as ChannelConfig);
+    return config ?? this.#configs[0]!;
   }
 
   /** What the ledger knows that the blocks from this number on must fit. */
@@ -50,7 +50,7 @@ export class ConfigHistory {
   }
 
   get newest(): ChannelConfig {
-    return this.#configs.at(-1) as ChannelConfig;
+    return this.#configs.at(-1)!;
   }
 
   add(config: ChannelConfig): void {

@@ -47,7 +47,7 @@ export function findRestartObstacle(
   next: NextConfig,
   timeMs: number,
 ): string | undefined {
-  const current = configs.at(-1) as ChannelConfig;
+  const current = configs.at(-1)!;
   const restarted = next.consenters.find(({ id, lastRestart }) => {
     const before = current.consenters.find((consenter) => consenter.id === id)?.lastRestart;
     // The time tells a new request, because a faulty consenter can repeat its nonce.

@@ -38,7 +38,7 @@ export type Equivocation = {
   readonly statements: readonly [SignedStatement, SignedStatement];
 };
 
-export interface EquivocationPort {
+interface EquivocationPort {
   /** False for statements of another chain or epoch, which a Byzantine orderer can forward. */
   areOfEpoch(statements: readonly [ParsedStatement, ParsedStatement]): boolean;
   /** The first evidence of this kind against this orderer. */
@@ -167,7 +167,7 @@ export class EquivocationDetector {
     const signed = reader.lengthPrefixed(statementBytesMax);
     const signature = reader.lengthPrefixed(signatureBytesMax);
     if (!reader.isComplete() || signer >= this.#keys.length) return false;
-    const received = (this.#framesReceived[from] as number) + 1;
+    const received = this.#framesReceived[from]! + 1;
     this.#framesReceived[from] = received;
     if (received <= framesPerTickMax) this.observe(signer, signed, signature);
     return true;

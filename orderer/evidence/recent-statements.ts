@@ -25,7 +25,7 @@ const spareBytes = 16;
 function hashSubject({ signed, layout }: Statement): number {
   let hash = 0;
   for (let at = layout.subjectEnd - hashedBytes; at < layout.subjectEnd; at++)
-    hash = (31 * hash + (signed[at] as number)) & 0xff_ffff;
+    hash = (31 * hash + signed[at]!) & 0xff_ffff;
   return hash;
 }
 
@@ -52,7 +52,7 @@ export class RecentStatements {
     const hash = hashSubject(statement);
     const { subjectAt, subjectEnd } = statement.layout;
     for (let index = hashes.indexOf(hash); index >= 0; index = hashes.indexOf(hash, index + 1)) {
-      const entry = this.#entries[index] as Entry;
+      const entry = this.#entries[index]!;
       if (
         areEqual(entry.bytes, entry.subjectAt, statement.signed, subjectAt, subjectEnd - subjectAt)
       )
@@ -62,7 +62,7 @@ export class RecentStatements {
   }
 
   hasSameContent(index: number, { signed, layout: { contentAt } }: Statement): boolean {
-    const entry = this.#entries[index] as Entry;
+    const entry = this.#entries[index]!;
     const count = signed.length - contentAt;
     return (
       entry.signedLength - entry.contentAt === count &&
@@ -72,7 +72,7 @@ export class RecentStatements {
 
   /** Returns a copy. */
   get(index: number): SignedStatement {
-    const { bytes, signedLength, length } = this.#entries[index] as Entry;
+    const { bytes, signedLength, length } = this.#entries[index]!;
     return { signed: bytes.slice(0, signedLength), signature: bytes.slice(signedLength, length) };
   }
 

@@ -87,7 +87,7 @@ function publicAuthorities(): Chain {
 
 function findFaults(chain: Chain, use: CertificateUse, trusted: Chain | undefined): Faults {
   const path = findPath(chain, trusted ?? []);
-  const top = path.at(-1) as X509Certificate;
+  const top = path.at(-1)!;
   const faults: Fault[] = [
     ...path.flatMap(timeFaults),
     ...usageFaults(path, use),
@@ -236,7 +236,7 @@ function constraintFaults([leaf, ...authorities]: Chain): Fault[] {
 /** With a private CA that is not known here, only the previous chain shows what is missing. */
 function findLostIntermediate(chain: Chain, previous: Chain, trusted: Chain): string | undefined {
   const path = findPath(chain, trusted);
-  const top = path.at(-1) as X509Certificate;
+  const top = path.at(-1)!;
   if (isTrusted(top, trusted)) return undefined;
   const previousPath = findPath(previous, []);
   if (isSelfSigned(top)) {

@@ -76,7 +76,7 @@ export function groupSize(bytes: number): number {
 export type Stamp = Pick<GroupHeader, 'serial' | 'group'>;
 
 /** Where a group is written, and by whom. */
-export type GroupPlace = Omit<GroupHeader, 'bytes' | 'marker' | 'crc'>;
+type GroupPlace = Omit<GroupHeader, 'bytes' | 'marker' | 'crc'>;
 
 /** The header of the group that is being sealed, and the part of it that its own checksum covers. */
 const groupHeader = new Uint8Array(headerBytes);

@@ -32,7 +32,7 @@ export type FullSegment = {
 };
 
 /** The segment that is written to. */
-export type ActiveSegment = {
+type ActiveSegment = {
   readonly serial: number;
   readonly file: DiskFile;
   /** Size of the file. */

@@ -13,7 +13,7 @@ import type { BatchId, Digest, Reference, ReplicaId, Trace } from '../consensus/
 import type { PayloadOptions } from './port.ts';
 import { ResponseTimes } from './response-times.ts';
 
-export type FetcherPort = {
+type FetcherPort = {
   /** False if the holder is not connected. */
   sendRequest(holder: ReplicaId, digest: Digest): boolean;
   canTakeEffect(id: BatchId): boolean;

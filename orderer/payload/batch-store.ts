@@ -116,7 +116,7 @@ export class BatchStore {
 
   /** False if the core has as many ready batches of this origin as it remembers. */
   mayAddReady(origin: ReplicaId): boolean {
-    return (this.#readyCounts[origin] as number) < 4 * this.#options.window;
+    return this.#readyCounts[origin]! < 4 * this.#options.window;
   }
 
   /** Stores a batch, and appends it to the journal. `journalled` is given for a batch that comes from there. */

@@ -148,7 +148,7 @@ export function signatureOf({ bytes, split }: BatchBytes): Uint8Array {
 
 function signatureLength(bytes: Uint8Array, split: number): number {
   const offset = split - trailerBytes;
-  return (bytes[offset] as number) + 256 * (bytes[offset + 1] as number);
+  return bytes[offset]! + 256 * bytes[offset + 1]!;
 }
 
 /** The head of a received batch. Its format is valid; the envelopes have not been scanned. */

@@ -21,7 +21,7 @@ export const windowNames = [
   'envelopeBytesMax',
 ] as const;
 
-export type Windows = Pick<ChannelSettings, (typeof windowNames)[number]>;
+type Windows = Pick<ChannelSettings, (typeof windowNames)[number]>;
 
 /** All that decides how much of a disk a channel needs. */
 export type Sizing = { readonly settings: ChannelSettings; readonly ordererCount: number };

@@ -43,10 +43,7 @@ export type NeededBlocks = Sizing & {
   readonly isForGateways: boolean;
 };
 
-export type PrunerDependencies = Pick<
-  Services,
-  'crypto' | 'store' | 'configs' | 'clock' | 'log'
-> & {
+type PrunerDependencies = Pick<Services, 'crypto' | 'store' | 'configs' | 'clock' | 'log'> & {
   readonly summaries: Pick<Summaries, 'current' | 'nextHeight' | 'isRequired' | 'request' | 'want'>;
   readonly transparencyLog?: Pick<TransparencyLog, 'beforePruning' | 'afterPruning'>;
   /** See `Channel.firstBlockToSearch`. */

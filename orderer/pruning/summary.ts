@@ -25,7 +25,7 @@ import type { RememberedIds } from '../services/services.ts';
 type Hasher = Pick<Crypto, 'sha256'>;
 
 /** What the consenters of the config in force at this height sign. */
-export type Statement = {
+type Statement = {
   readonly epoch: Uint8Array;
   readonly height: number;
   /** The hash of the block before this height. */
@@ -173,7 +173,7 @@ export function decodeHead(bytes: Uint8Array) {
 }
 
 /** Undefined if the bytes are malformed. It verifies neither the digest nor the signatures. */
-export function parseSummary(bytes: Uint8Array): Summary | undefined {
+function parseSummary(bytes: Uint8Array): Summary | undefined {
   const head = decodeHead(bytes);
   if (head?.length !== bytes.length) return undefined;
   const { contentBytes, height } = head.certificate;

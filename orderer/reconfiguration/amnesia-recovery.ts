@@ -30,7 +30,7 @@ import type { OwnCounter } from './own-counter.ts';
 const requestIntervalMs = 1_000;
 const nonceBytes = 24;
 
-export type AmnesiaRecoveryDependencies = Pick<
+type AmnesiaRecoveryDependencies = Pick<
   Services,
   'crypto' | 'random' | 'clock' | 'writer' | 'onFatal' | 'log'
 > & {

@@ -5,7 +5,6 @@
  */
 
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Channel } from '../channel/channel.ts';
 import { type ConsensusStatus, type PeerStatus, reachedByOthers } from '../consensus/status.ts';
 import type { ReplicaId, Sequence } from '../consensus/types.ts';
@@ -174,7 +173,7 @@ export class FollowerIndex {
 
   #ask(position: number, round: number): boolean {
     const { remoteChains, isSelf } = this.#dependencies;
-    const consenter = this.#config.consenters[position] as Consenter;
+    const consenter = this.#config.consenters[position]!;
     if (isSelf(consenter)) return false;
     for (const address of remoteChains.addressesOf(consenter)) {
       const chain = remoteChains.open(address, consenter);

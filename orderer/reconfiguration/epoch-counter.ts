@@ -50,7 +50,7 @@ export class EpochCounter implements ReplicaCounter {
 
   constructor(dependencies: EpochCounterDependencies) {
     this.#dependencies = dependencies;
-    this.#listed = dependencies.epoch.members[dependencies.self] as CounterMember;
+    this.#listed = dependencies.epoch.members[dependencies.self]!;
   }
 
   /** Call when the journal has been given the config block. */

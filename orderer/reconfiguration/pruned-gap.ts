@@ -52,7 +52,7 @@ export type PrunedGapDependencies = Pick<Services, 'crypto' | 'configs' | 'store
 };
 
 /** A source claims to have the blocks from `chain.oldest` to `height`, exclusive. */
-export type Offer = {
+type Offer = {
   readonly chain: PrunedSource;
   readonly height: number;
   /** True if that height is above the ledger's, and the source has not refused the next block. */

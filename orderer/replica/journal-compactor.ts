@@ -8,7 +8,7 @@ import { recordKinds } from '../encoding/record-kinds.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { Journal } from '../journal/journal.ts';
 
-export type JournalCompactorPort = {
+type JournalCompactorPort = {
   /** The encoded channel state at a checkpoint. */
   stateAt(sequence: number): Uint8Array | undefined;
   /** Writes batches again that are still needed. A replay ignores those that were journalled below this checkpoint. */

@@ -31,7 +31,7 @@ import { DurableActions } from './durable-actions.ts';
 import { RoundTimer } from './round-timer.ts';
 
 /** Callbacks to the other stages, for effects of the protocol and for received attestations. */
-export interface RunnerPort {
+interface RunnerPort {
   decide(decision: Decision): void;
   fetch(references: readonly Reference[], voters: readonly ReplicaId[], areVoted: boolean): void;
   catchUp(certificate: CheckpointCertificate, from: readonly ReplicaId[]): void;
@@ -52,7 +52,7 @@ export interface RunnerPort {
  */
 const signatureChecksMax = 16;
 
-export type RunnerDependencies = Pick<Services, 'transport' | 'journal' | 'trace'> & {
+type RunnerDependencies = Pick<Services, 'transport' | 'journal' | 'trace'> & {
   readonly protocol: Protocol;
   readonly context: CodecContext;
   readonly board: VoteBoard;
@@ -179,7 +179,7 @@ export class ReplicaRunner {
     const message = protocol.messages.decodeFrame(context, kind, bytes);
     if (message === undefined) return false;
     const signatures = authenticator.countSignatures(message);
-    const checks = this.#signatureChecks[from] as number;
+    const checks = this.#signatureChecks[from]!;
     if (signatures > 0 && checks >= signatureChecksMax) {
       const reason = 'too many signatures in one tick';
       trace?.('message ignored', { reason, replica: from, kind: message.kind });

@@ -29,7 +29,7 @@ const fault = (why: string): Objection => ({ why, isInvalid: true });
 const doubt = (why: string): Objection => ({ why, isInvalid: false });
 
 /** The first `accepted` blocks are valid, and the objection is to the next one. */
-export type Verdict = { readonly accepted: number } & Partial<Objection>;
+type Verdict = { readonly accepted: number } & Partial<Objection>;
 
 export async function checkBlocks(
   channel: Channel,

@@ -20,7 +20,7 @@ import { checkBlocks } from './block-check.ts';
 import { decidedRank } from './steps.ts';
 import { reportVotedBlocks } from './voted-blocks.ts';
 
-export type BlockKeeperDependencies = {
+type BlockKeeperDependencies = {
   /** The channel in the running epoch. */
   channel(): Channel;
   /** Why this orderer takes no part in a restart now. */

@@ -15,7 +15,7 @@ import type { SearchedTip, StaleBatchesDependencies } from '../blocks/stale-batc
 import type { Channel } from '../channel/channel.ts';
 import type { Proposal } from '../consensus/types.ts';
 
-export type Chain = {
+type Chain = {
   readonly state: ChannelState;
   readonly duplicates: DuplicateWindow;
   /** The blocks of `state` that the ledger lacks. The caller adds each new one before the next proposal. */

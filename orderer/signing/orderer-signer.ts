@@ -19,7 +19,7 @@ import { empty, equalBytes } from '../../ledger/protobuf.ts';
 export type Purpose = 'ordering' | 'handshake' | 'claim' | 'log' | 'request';
 
 /** Undefined if the device is lost, or the purpose has used up its share. The promise never rejects. */
-export type SigningResult = Uint8Array | Promise<Uint8Array | undefined>;
+type SigningResult = Uint8Array | Promise<Uint8Array | undefined>;
 
 /** Every `Signer` is one. */
 export interface OrdererSigner extends Omit<Signer, 'sign'> {

@@ -78,7 +78,7 @@ function banMs(violations: number): number {
   return Math.min(banMsMin * 4 ** violations, banMsMax);
 }
 
-export type ConnectionEvents = {
+type ConnectionEvents = {
   onConnected(peer: PeerId, connectionId: ConnectionId, rendezvousTokens: RendezvousTokens): void;
   onDisconnected(peer: PeerId): void;
   count(name: string): void;

@@ -10,10 +10,7 @@ import type { PeerId } from './transport.ts';
 /** A route to the address of a peer, or a direct connection to one of its alternatives. */
 export type DialRoute = Route | { readonly alternative: string };
 
-export type DialerOptions = Pick<
-  RdmaSettings,
-  'provider' | 'peers' | 'cluster' | 'tunnels' | 'log'
-> & {
+type DialerOptions = Pick<RdmaSettings, 'provider' | 'peers' | 'cluster' | 'tunnels' | 'log'> & {
   /** Rejects if the name has no address. Default: the resolver of the system. */
   readonly resolve?: (host: string) => Promise<unknown>;
 };

@@ -14,7 +14,7 @@ const stableAfterMs = 10_000;
 const restartDelayMs = 5_000;
 
 /** True if the fallback should connect to this peer now. */
-export type ShouldConnect = (peer: PeerId) => boolean;
+type ShouldConnect = (peer: PeerId) => boolean;
 
 /** Connections of the preferred transport to one peer. */
 type ConnectionHistory = {

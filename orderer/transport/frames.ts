@@ -15,7 +15,7 @@ const queueFramesMax = 16 << 10;
 const partBytesMax = 128 << 10;
 
 /** Writes one record into the ring. False if the ring is full. */
-export type WritePart = (kind: number, total: number, part: Uint8Array) => boolean;
+type WritePart = (kind: number, total: number, part: Uint8Array) => boolean;
 
 export class FrameWriter {
   readonly #write: WritePart;

@@ -35,7 +35,7 @@ import { rdmaTransport } from './rdma-transport.ts';
 import { TlsTunnels, type TunnelCertificate } from './tls-tunnels.ts';
 import type { PeerId, Transport } from './transport.ts';
 
-export type TransportOptions = {
+type TransportOptions = {
   /** Read for each attempt to connect: addresses may change. */
   readonly settings: () => HostSettings['transport'];
   readonly channel: string;

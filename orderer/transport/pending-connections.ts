@@ -82,7 +82,7 @@ type PendingConnection = {
 /** `protocol`: the version that both sides speak on this connection. */
 export type ConnectionVersion = Pick<PeerInfo, 'release' | 'protocol' | 'nicAddress'>;
 
-export type PendingConnectionEvents = {
+type PendingConnectionEvents = {
   /** True if a connection of this peer may be accepted now. */
   isAllowed(peer: PeerId): boolean;
   /** The peer asks to be dialled. Not authenticated: any process can send this. */

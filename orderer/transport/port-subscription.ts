@@ -21,7 +21,7 @@ export type PortEvent =
   /** A connection could not be handed over. */
   | { readonly kind: 'connectionLost'; readonly why: string };
 
-export type SubscriptionCallbacks = {
+type SubscriptionCallbacks = {
   /** Must duplicate the descriptor. `received`: the bytes that were read from it. */
   onSocket(descriptor: number, received: Uint8Array): void;
   onConnectionLost(why: string): void;

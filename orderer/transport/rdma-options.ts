@@ -13,7 +13,7 @@ export type Provider = 'shm' | 'tcp' | 'verbs';
 export type ConnectionLog = (message: string, peer: PeerId | undefined, details?: object) => void;
 
 /** For the debug log; undefined if that is off. `reason` is a constant text. */
-export type ConnectionTrace = (
+type ConnectionTrace = (
   message: string,
   peer: PeerId | undefined,
   details: { readonly reason: string } & Readonly<Record<string, unknown>>,

@@ -37,7 +37,7 @@ export type RendezvousTokens = {
   readonly bytes: number;
 };
 
-export type RendezvousPort = {
+type RendezvousPort = {
   /** Sends a small frame through the ring. False if its queue is full. */
   send(kind: number, bytes: Uint8Array): boolean;
   /** A frame was read completely, and is authentic. `bytes` is valid during the call. */

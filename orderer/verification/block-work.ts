@@ -12,7 +12,7 @@ type SerializableConfig = Omit<ChannelConfig, 'consenters'> &
     readonly consenters: readonly Omit<Consenter, 'key'>[];
   };
 
-export type BlockRequest = {
+type BlockRequest = {
   readonly config: SerializableConfig;
   /** Equal in requests with the same config. Two chains may have the same name and block numbers. */
   readonly configId: number;

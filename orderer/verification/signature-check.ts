@@ -62,7 +62,7 @@ export class SignatureCheck {
     for (let from = 0, to = 0; from < validity.length; from = to) {
       const end = Math.min(validity.length, from + stepMax.rows);
       for (let stepBytes = 0; to < end && stepBytes < stepMax.bytes; to++)
-        stepBytes += this.#rows.payloadLength[to] as number;
+        stepBytes += this.#rows.payloadLength[to]!;
       yield;
       this.#verifyRows(bytes, from, to, validity);
     }
@@ -79,7 +79,7 @@ export class SignatureCheck {
   #verifyRows(bytes: Uint8Array, from: number, to: number, validity: Uint8Array): void {
     const columns = this.#rows;
     const view = (offset: Uint32Array, length: Uint32Array, row: number): Uint8Array =>
-      bytes.subarray(offset[row], (offset[row] as number) + (length[row] as number));
+      bytes.subarray(offset[row], offset[row]! + length[row]!);
     const rows: number[] = [];
     const keys: VerificationKey[] = [];
     const payloads: Uint8Array[] = [];
@@ -87,7 +87,7 @@ export class SignatureCheck {
     for (let row = from; row < to; row++) {
       if (columns.code[row] !== validationCodes.valid) continue;
       const payload = view(columns.payloadOffset, columns.payloadLength, row);
-      const key = this.#findKey(payload, columns.writer[row] as number);
+      const key = this.#findKey(payload, columns.writer[row]!);
       if (typeof key === 'boolean') {
         validity[row] = key ? 1 : 0;
         continue;
@@ -98,7 +98,7 @@ export class SignatureCheck {
       signatures.push(view(columns.signatureOffset, columns.signatureLength, row));
     }
     const verdicts = verifySignatures(keys, payloads, signatures);
-    for (const [index, row] of rows.entries()) validity[row] = verdicts[index] as number;
+    for (const [index, row] of rows.entries()) validity[row] = verdicts[index]!;
   }
 }
 

@@ -20,7 +20,7 @@ import { Verifiers } from './verifiers.ts';
 export type SignatureVerifier = Pick<SignatureVerifierPool, 'verify'>;
 
 /** The origin of a batch, this orderer's own clients, or the proposals that wait for a batch. */
-export type RequestSource = number | 'clients' | 'proposals';
+type RequestSource = number | 'clients' | 'proposals';
 
 type SourceQueue = {
   /** Requests that were not sent to the worker yet. */
@@ -164,7 +164,7 @@ export class SignatureVerifierPool {
       );
       if (firstQueue === undefined) return;
       const queue = others.reduce((a, b) => (b.servedBytes < a.servedBytes ? b : a), firstQueue);
-      const pending = queue.waiting.shift() as PendingRequest;
+      const pending = queue.waiting.shift()!;
       this.#virtualTime = queue.servedBytes;
       queue.servedBytes += pending.bytes;
       this.#dispatchedBytes += pending.bytes;

@@ -9,7 +9,7 @@ import type { Verifier, Work } from './verifier.ts';
 import { takeVerifierPlace } from './verifier-places.ts';
 import { VerifierThread } from './verifier-thread.ts';
 
-export type VerifierKind<Message, Result> = {
+type VerifierKind<Message, Result> = {
   readonly createWork: () => Work<Message, Result>;
   /** The program of a thread, which does the same work. */
   readonly module: URL;

@@ -1,6 +1,5 @@
 /** Records and counts the votes on the board of a sequence (protocol.md §5). */
 
-import type { Peer } from '../shared/state.ts';
 import type { Digest, ReplicaId, Sequence, View } from '../types.ts';
 import type { Effect, Entry, Vote } from './message.ts';
 import { inactiveReason } from './slot.ts';
@@ -34,7 +33,7 @@ export function recordVote(
   if (isNewer) registers[from] = vote;
   // A COMMIT implies the PREPARE of its sender, and stands in for one that is not here.
   if (kind === 'commit' && supersedes(vote, prepares[from])) prepares[from] = vote;
-  const peer = state.peers[from] as Peer;
+  const peer = state.peers[from]!;
   peer.lastVoted = Math.max(peer.lastVoted, sequence);
   if (trace === undefined) return;
   const reason = isNewer ? inactiveReason(state, view, sequence) : 'a later vote is known';

@@ -5,17 +5,11 @@
  * status interval. Missing batches are reported at once to the payload stage, which decides how long to wait for them.
  */
 
-import { findSlot, type Peer, primaryOf } from '../shared/state.ts';
+import { findSlot, primaryOf } from '../shared/state.ts';
 import type { Digest, ReplicaId, Sequence } from '../types.ts';
 import { advance } from './advance.ts';
 import { votedDigest } from './board.ts';
-import type {
-  Effect,
-  NewView,
-  ProposalRequest,
-  ProposalResponse,
-  ViewChangeRequest,
-} from './message.ts';
+import type { Effect, ProposalRequest, ProposalResponse, ViewChangeRequest } from './message.ts';
 import { findViewChange } from './new-view.ts';
 import { findProposal, settledDigest } from './pre-prepare.ts';
 import { getOrCreateSlot } from './slot.ts';
@@ -54,14 +48,14 @@ function requestViewChanges(state: Replica, out: Effect[]): void {
   let to: ReplicaId | undefined;
   let earliest = ticks + 1;
   for (let sender = 0; sender < config.n; sender++) {
-    const dueAt = viewChangeRequestAt[sender] as number;
+    const dueAt = viewChangeRequestAt[sender]!;
     if ((newViews[sender]?.view ?? -1) < state.requestedView || dueAt >= earliest) continue;
     to = sender;
     earliest = dueAt;
   }
   if (to === undefined) return;
   viewChangeRequestAt[to] = ticks + config.statusTicks;
-  for (const { replica, digest } of (newViews[to] as NewView).viewChanges) {
+  for (const { replica, digest } of newViews[to]!.viewChanges) {
     if (findViewChange(state, replica, digest) === undefined)
       out.push({ kind: 'send', to, message: { kind: 'view-change-request', replica, digest } });
   }
@@ -126,7 +120,7 @@ export function onProposalRequest(
   { sequence, digest }: ProposalRequest,
   out: Effect[],
 ): void {
-  const peer = state.peers[from] as Peer;
+  const peer = state.peers[from]!;
   const slot = findSlot(state, sequence);
   const proposal = slot && findProposal(state, slot, digest);
   const isRepetition = sequence <= peer.proposalsSentTo;
@@ -165,7 +159,7 @@ export function onViewChangeRequest(
   { replica, digest }: ViewChangeRequest,
   out: Effect[],
 ): void {
-  const peer = state.peers[from] as Peer;
+  const peer = state.peers[from]!;
   const message = findViewChange(state, replica, digest);
   if (message === undefined || peer.viewChangesSent >= state.config.n) {
     const reason = message === undefined ? 'the view-change is not here' : tooManyRequests;

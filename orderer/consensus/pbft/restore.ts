@@ -7,7 +7,7 @@
 import type { JournalledOrder } from '../interface.ts';
 import { applyCommonRecord, initialSharedState, listOf } from '../shared/initial-state.ts';
 import { assert } from '../shared/invariants.ts';
-import { findSlot, type Peer } from '../shared/state.ts';
+import { findSlot } from '../shared/state.ts';
 import { suspicionRecords } from '../shared/synchronizer.ts';
 import type { CheckpointCertificate, Digest, Proposal, Sequence } from '../types.ts';
 import { recordPrepared } from './commit.ts';
@@ -139,7 +139,7 @@ function applyViewChange(state: Replica, message: ViewChange): void {
   const digest = state.config.digests.viewChange(message);
   state.requestedView = message.view;
   state.viewChanges[message.from] = { message, digest };
-  const own = state.peers[message.from] as Peer;
+  const own = state.peers[message.from]!;
   own.requestedView = message.view;
   own.lastViewChange = message.view;
 }
@@ -162,7 +162,7 @@ function applyNewView(
   state.requestedView = message.view;
   installView(state, message, evidence, start);
   state.requestedView = requestedView;
-  (state.peers[state.config.self] as Peer).requestedView = requestedView;
+  state.peers[state.config.self]!.requestedView = requestedView;
 }
 
 /**

@@ -14,7 +14,7 @@ export function inactiveReason(state: Replica, view: View, sequence: Sequence): 
 }
 
 export function boardOf(state: Replica, sequence: Sequence): Board {
-  return state.boards[sequence % state.config.window] as Board;
+  return state.boards[sequence % state.config.window]!;
 }
 
 /**

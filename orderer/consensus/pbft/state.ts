@@ -54,7 +54,7 @@ export type Replica = SharedState<Slot> & {
 };
 
 /** What a replica has learned about waiting for all PREPAREs (`fast-path.ts`). */
-export type FastPath = {
+type FastPath = {
   /** True if all PREPAREs came before a quorum of COMMITs in the last race of this view. */
   isFaster: boolean;
   /** Counts the ticks that fell into a hold. Fast decisions lower it (`fast-path.ts`). */

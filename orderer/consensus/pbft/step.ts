@@ -13,7 +13,6 @@ import { hasPendingWork, watchPrimary } from '../shared/primary-watch.ts';
 import { applySharedInput, passTime, type Tick } from '../shared/progress.ts';
 import { mayProposeEarly } from '../shared/proposing.ts';
 import { checkForRollback, onChainsChecked } from '../shared/rollback-check.ts';
-import type { Peer } from '../shared/state.ts';
 import { onStatus, sendStatus } from '../shared/status.ts';
 import { synchronize } from '../shared/synchronizer.ts';
 import type { ReplicaId } from '../types.ts';
@@ -118,7 +117,7 @@ function onMessage(state: Replica, from: ReplicaId, message: Message, out: Effec
       onCheckpointCertificate(state, message.certificate, out);
       return;
     case 'status': {
-      const peer = state.peers[from] as Peer;
+      const peer = state.peers[from]!;
       peer.requestedView = Math.max(peer.requestedView, message.requestedView);
       retransmit(state, from, onStatus(state, from, message, out), message, out);
       beginVoting(state, out);

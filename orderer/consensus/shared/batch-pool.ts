@@ -53,8 +53,8 @@ export function isFree({ assembled }: SharedState, { sequence }: PooledBatch): b
  */
 function overtake(queue: readonly PooledBatch[], reference: Reference): number {
   let index = queue.length;
-  while (index > 0 && comesBefore(reference, (queue[index - 1] as PooledBatch).reference))
-    restartDueTime(queue[--index] as PooledBatch);
+  while (index > 0 && comesBefore(reference, queue[index - 1]!.reference))
+    restartDueTime(queue[--index]!);
   return index;
 }
 
@@ -90,7 +90,7 @@ export function addBatch(
   pool.batches.set(reference.digest, batch);
   // Drop the batch that would be proposed last. If others order it, `fetch` requests it again.
   if (queue.length > waitingBatchesMax(config)) {
-    const last = (queue.pop() as PooledBatch).reference;
+    const last = queue.pop()!.reference;
     pool.batches.delete(last.digest);
     const reason = 'too many batches of its origin wait';
     config.trace?.('batch dropped', { reason, origin, number: last.number });
@@ -130,7 +130,7 @@ export function freeUndecided({ pool, decided }: SharedState): void {
 }
 
 function removeFromQueue(pool: BatchPool, batch: PooledBatch): void {
-  const queue = pool.waitingByOrigin[batch.reference.origin] as PooledBatch[];
+  const queue = pool.waitingByOrigin[batch.reference.origin]!;
   if (queue[0] === batch) queue.shift();
   else if (queue.includes(batch)) queue.splice(queue.indexOf(batch), 1);
 }
@@ -187,7 +187,7 @@ export function countFreeEnvelopes(state: SharedState): number {
   return count;
 }
 
-export type Selection = {
+type Selection = {
   readonly content: PooledBatch['content'];
   readonly references: readonly Reference[];
   /** True if no further batch fits. */

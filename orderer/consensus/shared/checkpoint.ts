@@ -130,7 +130,7 @@ function buildCertificate(
   const keys = messages.map((message) => message && checkpointKey(message));
   const key = agreedValue(keys, state.quorum);
   if (key === undefined) return undefined;
-  const { height, tip, state: digest } = messages[keys.indexOf(key)] as Checkpoint;
+  const { height, tip, state: digest } = messages[keys.indexOf(key)]!;
   const signatures = messages.flatMap((message, replica) =>
     message !== undefined && keys[replica] === key ? [{ replica, proof: message.proof }] : [],
   );

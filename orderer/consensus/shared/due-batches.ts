@@ -86,7 +86,7 @@ function* dueBatchesOf(
   shares: number,
 ): Generator<PooledBatch> {
   const countMax = Math.min(dueBatchesMax, config.referencesMax);
-  let first = (waiting[0] as PooledBatch).reference;
+  let first = waiting[0]!.reference;
   let [count, envelopes, bytes] = [0, 0, 0];
   for (const batch of waiting) {
     const { reference } = batch;

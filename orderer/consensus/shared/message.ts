@@ -8,7 +8,7 @@ import type { ChainPoint, CheckpointCertificate, Proof, Sequence, View } from '.
 export type Checkpoint = ChainPoint & { readonly kind: 'checkpoint'; readonly proof: Proof };
 
 /** Sent to a replica whose low watermark is below this checkpoint. */
-export type StableCheckpoint = {
+type StableCheckpoint = {
   readonly kind: 'stable-checkpoint';
   readonly certificate: CheckpointCertificate;
 };

@@ -12,7 +12,7 @@ import { hasPendingWork, measureTimeout } from './primary-watch.ts';
 import { awaitReturningClients } from './proposing.ts';
 import { beginRecovering } from './rollback-check.ts';
 import { refillSpeedLimit, useSpeedLimit } from './speed-limit.ts';
-import { isViewActive, type Peer, type SharedSlot, type SharedState } from './state.ts';
+import { isViewActive, type SharedSlot, type SharedState } from './state.ts';
 import { askForStatus } from './status.ts';
 
 export type Tick = Extract<Input<never>, { kind: 'tick' }>;
@@ -62,7 +62,7 @@ export function passTime(state: SharedState, tick: Tick): number {
   const hasClockJumped = clock - state.clock > clockStepMsMax;
   state.clock = clock;
   for (let replica = 0; replica < state.config.n; replica++) {
-    const peer = state.peers[replica] as Peer;
+    const peer = state.peers[replica]!;
     peer.connected = connected[replica] === true;
     peer.wasConnected ||= peer.connected;
     // An offset from the clock before the jump would put the next proposal ahead of all clocks.

@@ -11,7 +11,7 @@ import { clockAheadMsMax } from '../../../ledger/types.ts';
 import type { ReplicaConfig } from '../config.ts';
 import { countEnvelopes } from '../references.ts';
 import { recordTurnout } from '../turnout.ts';
-import type { Proposal, Reference, Sequence } from '../types.ts';
+import type { Proposal, Sequence } from '../types.ts';
 import { countFreeEnvelopes, fitsInBlock, hasFreeBatches, selectBatches } from './batch-pool.ts';
 import { nthHighest } from './quorum.ts';
 import { nonVotingReason } from './rollback-check.ts';
@@ -115,7 +115,7 @@ function nextProposal(state: SharedState, sequence: Sequence): Proposal | undefi
   }
   // After a full proposal the rotation goes on where it has stopped. Otherwise, among many origins, each would
   // be served many times in a row and then wait as long, which the backups would take for a delay by the primary.
-  const lastOrigin = isFull ? (references.at(-1) as Reference).origin : pool.nextOrigin;
+  const lastOrigin = isFull ? references.at(-1)!.origin : pool.nextOrigin;
   pool.nextOrigin = (lastOrigin + 1) % config.n;
   return { content, sequence, time: proposalTime(state), references };
 }

@@ -154,7 +154,7 @@ export type SuspicionCause =
   | 'others suspect the primary';
 
 /** All in ticks, except the first two. */
-export type Timers = {
+type Timers = {
   /** k: the view timeout is T₀·2^k. */
   doublings: number;
   /** Sequences that have taken effect since k last fell for that reason. */
@@ -182,7 +182,7 @@ export type Timers = {
 };
 
 /** See `speed-limit.ts`. */
-export type SpeedLimit = {
+type SpeedLimit = {
   /** Until it ends at a primary; 0 if there is no limit. */
   ticksLeft: number;
   /** The sequences up to this one do not count. */
@@ -194,7 +194,7 @@ export type SpeedLimit = {
 };
 
 /** A checkpoint of our own; `signed` once its signature was asked for. */
-export type PendingCheckpoint = ChainPoint & { signed: boolean };
+type PendingCheckpoint = ChainPoint & { signed: boolean };
 
 export type BatchPool = {
   readonly batches: Map<Digest, PooledBatch>;

@@ -9,7 +9,7 @@ import { hasRecentStaleBatch } from './speed-limit.ts';
 import { primaryOf, type SharedState } from './state.ts';
 
 /** The parts of `ConsensusStatus` that each protocol derives from its own state. */
-export type ProtocolStatus = {
+type ProtocolStatus = {
   lastJournalled(): Sequence;
   fastDecisions(): number;
   counterFault(): string | undefined;

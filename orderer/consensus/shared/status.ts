@@ -8,7 +8,7 @@ import type { ReplicaId } from '../types.ts';
 import type { Outbox, SharedMessage, Status } from './message.ts';
 import { timeoutTicks } from './primary-watch.ts';
 import { lastReceivedVotes } from './rollback-check.ts';
-import { findSlot, type Peer, type SharedState } from './state.ts';
+import { findSlot, type SharedState } from './state.ts';
 
 function currentStatus(state: SharedState): Status {
   const status: Status = {
@@ -74,7 +74,7 @@ function statusInterval(state: SharedState): number {
  * tick. The protocol then tells it of its decisions at once.
  */
 export function takeHelpTurn(state: SharedState, from: ReplicaId, { decided }: Status): boolean {
-  const peer = state.peers[from] as Peer;
+  const peer = state.peers[from]!;
   const slot = findSlot(state, decided + 1);
   const isMissed = slot?.decision !== undefined && state.ticks - slot.decidedAt >= 2;
   if (!isMissed || peer.helpedAt === state.ticks) return false;
@@ -92,7 +92,7 @@ export function onStatus(
   status: Status,
   out: Outbox,
 ): Status | undefined {
-  const peer = state.peers[from] as Peer;
+  const peer = state.peers[from]!;
   if (status.isAwaitingPeerHistory) {
     // The answer must not ask in turn: two starting replicas would answer each other forever.
     out.push({

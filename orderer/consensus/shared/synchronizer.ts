@@ -81,5 +81,5 @@ function viewSuspectedBy(state: SharedState, count: number): View {
 function hasPrimaryGivenUp(state: SharedState): boolean {
   const { peers, requestedView } = state;
   if (!isViewActive(state) && !isRequestedByQuorum(state)) return false;
-  return suspicionOf(peers[primaryOf(state, requestedView)] as Peer) >= requestedView;
+  return suspicionOf(peers[primaryOf(state, requestedView)]!) >= requestedView;
 }

@@ -6,7 +6,7 @@ import { resetDueTicks } from './due-batches.ts';
 import { assert } from './invariants.ts';
 import { nonVotingReason } from './rollback-check.ts';
 import { renewSpeedLimit } from './speed-limit.ts';
-import { isSkipped, isViewActive, type Peer, primaryOf, type SharedState } from './state.ts';
+import { isSkipped, isViewActive, primaryOf, type SharedState } from './state.ts';
 
 /** Maximum number of times that the view timeout is doubled. */
 export const timeoutDoublingsMax = 6;
@@ -16,7 +16,7 @@ export const timeoutDoublingsMax = 6;
  * start may still be starting: it counts as lost 2T₀ after a quorum is connected.
  */
 export function isUnreachable({ config, peers, timers }: SharedState, replica: ReplicaId): boolean {
-  const { connected, wasConnected } = peers[replica] as Peer;
+  const { connected, wasConnected } = peers[replica]!;
   if (connected || replica === config.self) return false;
   return wasConnected || timers.quorumConnected >= 2 * config.viewTimeoutTicks;
 }
@@ -38,7 +38,7 @@ export function requestView(state: SharedState, view: View): boolean {
     timers.doublings = Math.min(timers.doublings + 1, timeoutDoublingsMax);
   state.requestedView = view;
   timers.viewChange = 0;
-  (state.peers[config.self] as Peer).requestedView = view;
+  state.peers[config.self]!.requestedView = view;
   return true;
 }
 
@@ -63,7 +63,7 @@ export function beginView(state: SharedState, view: View, inherited: Sequence): 
   assert(view > state.view, 'the view only rises');
   state.view = view;
   state.requestedView = Math.max(state.requestedView, view);
-  (state.peers[state.config.self] as Peer).requestedView = state.requestedView;
+  state.peers[state.config.self]!.requestedView = state.requestedView;
   state.proposed = 0;
   state.accepted = Math.max(state.decided, inherited);
   freeUndecided(state);

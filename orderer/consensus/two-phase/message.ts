@@ -30,7 +30,7 @@ export type ProposalMessage = {
 export type ReportMessage = { readonly kind: 'report'; readonly report: Report };
 
 /** Reports of a quorum that voted in one view, ascending by replica. They prove a decision. */
-export type ProofMessage = { readonly kind: 'proof'; readonly reports: readonly Report[] };
+type ProofMessage = { readonly kind: 'proof'; readonly reports: readonly Report[] };
 
 /** Asks for the links of the chain that ends in `head`, from `sequence` down to `above` + 1. */
 export type LinkRequest = {
@@ -41,7 +41,7 @@ export type LinkRequest = {
 };
 
 /** One link of the answer to a request; and the journal record of a link. */
-export type LinkMessage = { readonly kind: 'link'; readonly link: Link };
+type LinkMessage = { readonly kind: 'link'; readonly link: Link };
 
 export type Message =
   ProposalMessage | ReportMessage | ProofMessage | LinkRequest | LinkMessage | SharedMessage;

@@ -8,7 +8,7 @@
 
 import type { CounterVote, Report } from '../../../counter/interface.ts';
 import { compareVotes } from '../../../counter/report.ts';
-import { isInWindow, type Peer } from '../shared/state.ts';
+import { isInWindow } from '../shared/state.ts';
 import { beginView } from '../shared/views.ts';
 import type { ReplicaId, Sequence } from '../types.ts';
 import { findGap } from './completeness.ts';
@@ -28,7 +28,7 @@ export function onReport(state: Replica, from: ReplicaId, report: Report, out: E
   const { replica, votedView, sequence } = report;
   const known = state.reports[replica];
   if (known === undefined || replica === state.config.self) return;
-  const peer = state.peers[replica] as Peer;
+  const peer = state.peers[replica]!;
   if (replica === from) peer.lastVoted = Math.max(peer.lastVoted, sequence);
   const isNewVote = compareVotes(report, known) > 0;
   const isNeeded = sequence > state.proof.sequence || compareVotes(report, state.highest) > 0;
@@ -80,7 +80,7 @@ function areAuthentic(
 ): boolean {
   const { config, signatureChecks } = state;
   if (config.localCounter !== undefined) return true;
-  const checks = signatureChecks[from] as number;
+  const checks = signatureChecks[from]!;
   if (checks >= signatureChecksMax) {
     config.trace?.('report ignored', { reason: 'too many signatures in one tick', replica: from });
     return false;
@@ -95,10 +95,10 @@ function areAuthentic(
 /** Call for an authentic report of any replica, this one included. */
 export function recordReport(state: Replica, report: Report): void {
   const { replica, view } = report;
-  const known = state.reports[replica] as Report;
+  const known = state.reports[replica]!;
   if (view <= known.view && compareVotes(report, known) <= 0) return;
   state.reports[replica] = report;
-  const peer = state.peers[replica] as Peer;
+  const peer = state.peers[replica]!;
   peer.lastViewChange = Math.max(peer.lastViewChange, view);
   peer.requestedView = Math.max(peer.requestedView, view);
   countVotes(state, report.votedView);

@@ -5,7 +5,7 @@
  */
 
 import { isWellFormed } from '../shared/proposing.ts';
-import { findSlot, type Peer } from '../shared/state.ts';
+import { findSlot } from '../shared/state.ts';
 import type { ReplicaId } from '../types.ts';
 import { addLink, linksOf } from './links.ts';
 import type { Effect, Link, LinkRequest } from './message.ts';
@@ -75,7 +75,7 @@ export function onLinkRequest(
   request: LinkRequest,
   out: Effect[],
 ): void {
-  const peer = state.peers[from] as Peer;
+  const peer = state.peers[from]!;
   const { proposalsSentTo } = peer;
   for (const { previous, proposal, digest, head } of linksOf(state, request, request.above)) {
     const isRepetition = proposal.sequence <= proposalsSentTo;

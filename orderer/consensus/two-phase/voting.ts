@@ -13,10 +13,10 @@ import { compareVotes } from '../../../counter/report.ts';
 import { isNonVoting } from '../shared/rollback-check.ts';
 import { findSlot, isSkipped, isViewActive, primaryOf } from '../shared/state.ts';
 import { findGap } from './completeness.ts';
-import type { HeldLink, Replica } from './state.ts';
+import type { Replica } from './state.ts';
 
 /** A call, and the vote that the counter will have after it. The chain of that vote is complete. */
-export type NextCall = { readonly call: VotingCall; readonly vote: CounterVote };
+type NextCall = { readonly call: VotingCall; readonly vote: CounterVote };
 
 export function findNextCall(state: Replica): NextCall | undefined {
   if (isNonVoting(state) || !state.isCounterRead) return undefined;
@@ -29,7 +29,7 @@ export function findNextCall(state: Replica): NextCall | undefined {
 
 function voteForProposals({ unvoted, view }: Replica): NextCall {
   const links = unvoted.length > digestsMax ? unvoted.slice(0, digestsMax) : unvoted;
-  const { head, proposal } = links.at(-1) as HeldLink;
+  const { head, proposal } = links.at(-1)!;
   const call = { kind: 'propose', digests: links.map(({ digest }) => digest) } as const;
   return { call, vote: { votedView: view, sequence: proposal.sequence, head } };
 }
@@ -68,8 +68,8 @@ function findLead(state: Replica): NextCall | undefined {
     .filter((report) => report.view === view && !isForbidden(report))
     .sort(compareVotes);
   for (let end = quorum; end <= reports.length; end++) {
-    const { sequence, head } = reports[end - 1] as Report;
-    if (findGap(state, reports[end - 1] as Report) !== undefined) continue;
+    const { sequence, head } = reports[end - 1]!;
+    if (findGap(state, reports[end - 1]!) !== undefined) continue;
     const call = { kind: 'lead', view, reports: reports.slice(end - quorum, end) } as const;
     return { call, vote: { votedView: view, sequence, head } };
   }

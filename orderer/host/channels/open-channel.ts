@@ -13,7 +13,6 @@ import { CounterClient } from '../../../counter/client.ts';
 import { allocateColumns, type BulkOperations } from '../../../ledger/bulk/bulk.ts';
 import { nativeBulk } from '../../../ledger/bulk/native.ts';
 import { referenceBulk } from '../../../ledger/bulk/reference.ts';
-import type { Consenter } from '../../../ledger/config/membership.ts';
 import { fastestCrypto, verifySignatures } from '../../../ledger/crypto/sodium.ts';
 import { makeEvidence } from '../../../ledger/verify/evidence.ts';
 import { nativeHasher, referenceHasher } from '../../../proofs/log/tree-hasher.ts';
@@ -169,7 +168,7 @@ export async function openChannel(
       },
       onEquivocation: ({ orderer, kind, statements }) => {
         const { consenters, block } = epochs.channel.config;
-        const { id } = consenters[orderer] as Consenter;
+        const { id } = consenters[orderer]!;
         evidence.add(makeEvidence(id, kind, statements, block));
       },
     },

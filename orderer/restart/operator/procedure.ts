@@ -70,7 +70,7 @@ export type RestartConsent = {
 };
 
 /** What the operator has accepted, and what differs between the kinds of network. */
-export type Restart = RestartConsent & {
+type Restart = RestartConsent & {
   /** The option that names lost orderers, for messages. */
   readonly lostOption: '--replace' | '--without';
   print(text: string): void;
