@@ -36,7 +36,7 @@ function findMemberServer({ command }: AccessKind): ClientsNetwork | undefined {
 
 const accessCommand = (kind: AccessKind) =>
   new Command('access')
-    .description('show or set which clients may use the orderers; no restart is needed')
+    .description('show or set which clients may use the orderers; the orderers keep running')
     .addArgument(new Argument('[rule]', 'see below').choices(Object.keys(meanings) as Access[]))
     .addHelpText(
       'after',

@@ -10,7 +10,7 @@ export const expiryWarningMs = 28 * dayMs;
 const checkIntervalMs = 60_000;
 
 export const expiryRemedy =
-  'Replace its files with a renewed one; no restart is needed (docs/operations.md, "Expired certificates").';
+  'Replace its files with a renewed one; the orderer keeps running (docs/operations.md, "Expired certificates").';
 
 /** Such as "identity expires on …". Undefined while it is too early for a warning. */
 export function describeExpiry({ name, expiresAtMs }: Expiry): string | undefined {
