@@ -227,7 +227,7 @@ tests:
         alertname: VerbatimCertificateExpiresSoon
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim, instance: a}
-            exp_annotations: {summary: 'The TLS certificate of a expires within two weeks.', remedy: 'Replace its files; no restart is needed.'}
+            exp_annotations: {summary: 'The TLS certificate of a expires within two weeks.', remedy: 'Replace its files; the orderer keeps running.'}
       - {eval_time: 70m, alertname: VerbatimCertificateExpires, exp_alerts: []}
       - {eval_time: 90m, alertname: VerbatimCertificateExpiresSoon, exp_alerts: []}
       - eval_time: 90m

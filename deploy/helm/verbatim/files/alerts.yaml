@@ -152,7 +152,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The TLS certificate of {{ $labels.instance }} expires within two weeks.
-          remedy: Replace its files; no restart is needed.
+          remedy: Replace its files; the orderer keeps running.
       - alert: VerbatimCertificateExpires
         expr: verbatim_certificate_expiry_timestamp_seconds - time() < 86400
         labels: {severity: critical}
