@@ -1,12 +1,32 @@
 /** Connects `catch-up/` to the stages of a channel, which continue from the state that it fetches. */
 
+import type { NewBlock } from '../../ledger/store-interface.ts';
+import type { Admission } from '../admission/admission.ts';
+import type { OwnBatches } from '../admission/own-batches.ts';
+import type { BlocksStage } from '../blocks/blocks.ts';
 import { CatchUp } from '../catch-up/catch-up.ts';
 import type { CheckpointCertificate } from '../consensus/types.ts';
+import type { EpochHandover } from '../epoch/epoch-handover.ts';
+import type { PayloadStage } from '../payload/payload.ts';
+import type { ReplicaRunner } from '../replica/replica-runner.ts';
+import type { ChainConflict } from './chain-conflict.ts';
 import type { ChannelDependencies, TurnPort } from './dependencies.ts';
-import type { Stages } from './stages.ts';
+import type { Peers } from './peers.ts';
+
+type AffectedStages = {
+  readonly admission: Admission;
+  readonly blocks: BlocksStage;
+  readonly conflict: ChainConflict;
+  readonly epochHandover: EpochHandover;
+  readonly ownBatches: OwnBatches;
+  readonly payload: PayloadStage;
+  readonly peers: Peers;
+  readonly replica: ReplicaRunner;
+  append(block: NewBlock): void;
+};
 
 export function createCatchUp(
-  stages: Stages,
+  stages: AffectedStages,
   dependencies: ChannelDependencies,
   port: TurnPort,
 ): CatchUp {

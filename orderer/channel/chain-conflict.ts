@@ -2,25 +2,34 @@
  * Two quorums have signed different blocks with one number, because old copies of folders voted
  * again. This orderer then takes no further part in the order, and continues to serve its blocks.
  */
-
 import type { BlockNumber } from '../../ledger/types.ts';
+import type { BlocksStage } from '../blocks/blocks.ts';
 import {
   blocksPerResponseMax,
   readSignatures,
   signatureRequest,
 } from '../blocks/signature-frames.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
+import type { ReplicaRunner } from '../replica/replica-runner.ts';
 import type { ChannelDependencies, TurnPort } from './dependencies.ts';
-import type { Stages } from './stages.ts';
+import type { Peers } from './peers.ts';
+
+type ConflictServices = Pick<ChannelDependencies, 'store' | 'log' | 'epoch'>;
+
+type ConflictStages = {
+  readonly replica: ReplicaRunner;
+  readonly blocks: BlocksStage;
+  readonly peers: Peers;
+};
 
 export class ChainConflict {
   /** The number of a certified block that differs from that of the other orderers. */
   number: BlockNumber | undefined;
-  readonly #stages: Stages;
-  readonly #services: ChannelDependencies;
+  readonly #stages: ConflictStages;
+  readonly #services: ConflictServices;
   readonly #port: TurnPort;
 
-  constructor(stages: Stages, services: ChannelDependencies, port: TurnPort) {
+  constructor(stages: ConflictStages, services: ConflictServices, port: TurnPort) {
     this.#stages = stages;
     this.#services = services;
     this.#port = port;

@@ -12,22 +12,44 @@
  * Several stages wait for that: admission to answer clients or to admit envelopes again, the payload stage to free its
  * memory, and the protocol to go on. The order in which they are told matters, so it stands here, in one place.
  */
-
+import type { Admission } from '../admission/admission.ts';
+import type { CarrierWatch } from '../admission/carrier-watch.ts';
+import type { Gathering } from '../admission/gathering.ts';
+import type { OwnBatches } from '../admission/own-batches.ts';
 import type { AssembledSequence } from '../blocks/blocks.ts';
+import type { ConsensusStatus } from '../consensus/status.ts';
 import type { Assembly, Reference } from '../consensus/types.ts';
+import type { DeliverService } from '../deliver/deliver.ts';
+import type { EpochHandover } from '../epoch/epoch-handover.ts';
 import type { BatchTimer } from '../observability/batch-timer.ts';
+import type { PayloadStage } from '../payload/payload.ts';
+import type { JournalCompactor } from '../replica/journal-compactor.ts';
+import type { ReplicaRunner } from '../replica/replica-runner.ts';
 import type { Services } from '../services/services.ts';
-import type { Stages } from './stages.ts';
+
+type AffectedStages = {
+  readonly admission: Admission;
+  readonly carriers: CarrierWatch;
+  readonly consensus: ConsensusStatus;
+  readonly deliver: DeliverService;
+  readonly epochHandover: EpochHandover;
+  readonly gathering: Gathering;
+  readonly journalCompactor: JournalCompactor;
+  readonly ownBatches: OwnBatches;
+  readonly payload: PayloadStage;
+  readonly replica: ReplicaRunner;
+  advanceStatistics(): void;
+};
 
 export class Outcomes {
-  readonly #stages: Stages;
+  readonly #stages: AffectedStages;
   readonly #batchTimer: BatchTimer;
   readonly #metrics: Services['metrics'];
   /** After a start, the sequences of the journal are certified again. The statistics leave them out. */
   readonly #heightAtStart: number;
 
   constructor(
-    stages: Stages,
+    stages: AffectedStages,
     batchTimer: BatchTimer,
     { metrics, store }: Pick<Services, 'metrics' | 'store'>,
   ) {

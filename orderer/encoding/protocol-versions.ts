@@ -28,7 +28,7 @@
  * - What all orderers must compute alike does not depend on the version of a peer. A change of it
  *   begins with a channel setting, which is listed in `versionGates`.
  */
-import type { ChannelSettings } from '../../ledger/config/settings.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { recordKinds } from './record-kinds.ts';
 
@@ -62,10 +62,13 @@ export const timedCosignatureProtocolMin = 12;
 export const largeWindowProtocolMin = 13;
 export const earlierIdsMax = 2 ** 24;
 
-type GatedSettings = Pick<
-  ChannelSettings,
-  'hardened' | 'proofs' | 'strictBlocks' | 'faultModel' | 'fastPath'
->;
+type GatedSettings = {
+  readonly hardened: boolean;
+  readonly proofs: boolean;
+  readonly strictBlocks: boolean;
+  readonly faultModel: FaultModelName;
+  readonly fastPath: boolean;
+};
 
 /**
  * A channel setting under which an earlier version would break the agreement. While it is in force,

@@ -26,11 +26,11 @@ import {
   readSummaryFile,
   writeSummaryFile,
 } from './summary-file.ts';
-import { SummarySigning } from './summary-signing.ts';
+import { type SigningPort, SummarySigning } from './summary-signing.ts';
 
 type Source = PrunedSource & { close(): void };
 
-type SummariesDependencies = Pick<
+export type SummariesDependencies = Pick<
   Services,
   'crypto' | 'bulk' | 'configs' | 'store' | 'timers' | 'log'
 > & {
@@ -52,7 +52,7 @@ const firstFetchAttempt = 4;
 const requestTimeoutMs = 5_000;
 const reportIntervalMs = 60_000;
 
-export class Summaries {
+export class Summaries implements SigningPort {
   readonly #dependencies: SummariesDependencies;
   readonly #waits: Waits;
   readonly #onKept = new Set<() => void>();

@@ -9,12 +9,12 @@
  */
 
 import { equalBytes } from '../../ledger/protobuf.ts';
+import type { ChainHead } from '../../ledger/verify/audit.ts';
 import type { Membership } from '../../proofs/log/services.ts';
 import { Waits } from '../../proofs/log/waits.ts';
 import { settledHeight } from '../blocks/horizon.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 import type { Services } from '../services/services.ts';
-import type { Summaries } from './summaries.ts';
 
 import {
   certificateBytesMax,
@@ -24,6 +24,7 @@ import {
   decodeCertificate,
   encodeCertificate,
   encodeStatement,
+  type Summary,
   type SummaryCertificate,
   signatureBytesMax,
 } from './summary.ts';
@@ -65,7 +66,15 @@ export function decodeSummaryMessage(frame: Uint8Array): SummaryMessage | undefi
   return reader.isComplete() ? message : undefined;
 }
 
-type SigningServices = Pick<Services, 'store' | 'timers'>;
+/** `Summaries` explains these. */
+export interface SigningPort {
+  readonly current: Summary | undefined;
+  headAt(height: number): Promise<ChainHead | string>;
+  draft(height: number): Promise<Draft>;
+  keep(summary: Summary): Promise<void>;
+  want(height: number): void;
+  report(error: Error): void;
+}
 
 /** The collection for one summary. */
 type Round = {
@@ -83,14 +92,18 @@ const pause = { msMin: 10, perMsOfWork: 4 } as const;
 
 export class SummarySigning {
   readonly #membership: Membership;
-  readonly #services: SigningServices;
-  readonly #port: Summaries;
+  readonly #services: Pick<Services, 'store' | 'timers'>;
+  readonly #port: SigningPort;
   readonly #waits: Waits;
   readonly #onTask: (peer: number, task: Task) => void;
   #round: Round | undefined;
   #roundMs: number = roundMs.first;
 
-  constructor(membership: Membership, services: SigningServices, port: Summaries) {
+  constructor(
+    membership: Membership,
+    services: Pick<Services, 'store' | 'timers'>,
+    port: SigningPort,
+  ) {
     this.#membership = membership;
     this.#services = services;
     this.#port = port;

@@ -5,7 +5,6 @@
  * An *anchor* is a later block that is known to be in the present chain. The search reads the headers of one source up
  * to the anchor. If their hashes form a chain that ends there, all those blocks are in the present chain, too.
  */
-
 import { toHex } from '../../base/text.ts';
 import { ConfigTree, configsUpTo, readLastConfig } from '../../client/light/configs.ts';
 import { followLinks } from '../../client/light/hash-links.ts';
@@ -16,10 +15,11 @@ import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import type { PrunedSource } from '../pruning/proven-start.ts';
 import type { Services } from '../services/services.ts';
-import type { RemoteChain } from './chain-follower.ts';
 
 /** `hash`: the header hash in hex. */
 export type Anchor = { readonly number: number; readonly hash: string };
+
+type RemoteChain = PrunedSource & { height(knownHeight: number): Promise<number> };
 
 type Dependencies = Pick<Services, 'crypto' | 'store' | 'random' | 'configs'> & {
   /** True for an entry with the key of this orderer. */

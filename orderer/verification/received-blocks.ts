@@ -10,16 +10,22 @@
 import { parseBlockHeader, parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { concat, equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock, Store } from '../../ledger/store-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { type AuditedBlock, auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { isSignedForEpoch } from '../../ledger/verify/foreign-blocks.ts';
 import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
-import type { Services } from '../services/services.ts';
+import type { ConfigHistory } from '../epoch/config-history.ts';
 
 /** The trusted data by which blocks are verified. */
-export type VerificationContext = Pick<Services, 'crypto' | 'configs' | 'genesis'>;
+export type VerificationContext = {
+  readonly crypto: Crypto;
+  readonly configs: ConfigHistory;
+  /** Header hash of block 0. */
+  readonly genesis: Uint8Array;
+};
 
 /** A block of Fabric's Raft orderers has no quorum, so it fails here. Under such a config, a correct peer may send one. */
 export const mayHaveRaftBlocks = ({ kind, block, isOrderedByFabric }: ChannelConfig): boolean =>
