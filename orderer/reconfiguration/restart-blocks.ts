@@ -13,7 +13,8 @@ import { appendRun } from '../verification/received-blocks.ts';
 type Dependencies = Pick<Services, 'crypto' | 'configs' | 'store' | 'log'>;
 type Appender = { append(block: NewBlock): void };
 
-export const notARestart = 'the block is not a restart block of this chain under its current config';
+export const notARestart =
+  'the block is not a restart block of this chain under its current config';
 
 /**
  * Verifies the next blocks of the chain, and appends them through the running channel. Those that the ledger has are
