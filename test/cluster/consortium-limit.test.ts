@@ -22,5 +22,5 @@ t.test('disk limit: in a consortium, it prints the proposals with which it holds
   // The transactions and the journals together exceed the size at which pruning begins.
   await until(() => sizeOf(alpha.home) < 400 * 128_000);
   t.ok(sizeOf(servers[2]!.home) > 400 * 128_000, 'a member without a limit keeps all');
-  t.notMatch(await alpha.require(['status']), 'keepGigabytes');
+  t.notMatch(await alpha.require(['status']), /\(alpha\).* a warning/);
 });
