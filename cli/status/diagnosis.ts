@@ -200,9 +200,11 @@ function findWarnings({ site, reports }: Observation): Finding[] {
   for (const { id, warnings = [] } of reports)
     for (const { code, detail } of warnings.slice(0, warningsMax))
       found.set(detail, { code, ids: (found.get(detail)?.ids ?? new Set<number>()).add(id) });
+  // A warning is a claim, and its remedy may be a liar's.
+  const ownRemedy = 'check on its machine that the warning is true, and only then do what it says';
   return [...found].map(([detail, { code, ids }]) => ({
     text: `${describeOrderers(site, [...ids], 'has a warning').replace(/\.$/, ':')} ${quote(detail)}`,
-    step: atOwnOrderer(site, [...ids], stepsByWarning.get(code) ?? 'do what that warning says'),
+    step: atOwnOrderer(site, [...ids], stepsByWarning.get(code) ?? ownRemedy),
   }));
 }
 

@@ -139,7 +139,7 @@ export const renewToken = (site: Site): string =>
 export const freeDisk = (site: Site): string =>
   site.kind === 'fabric'
     ? 'enlarge the disk'
-    : `enlarge the disk, or ${run(site, 'network limit <gigabytes>')}, which deletes the oldest blocks for good (docs/operations.md, "Pruning")`;
+    : `enlarge the disk, or ${run(site, 'network limit <gigabytes>')}. That deletes the oldest blocks for good, so first check the disk on its machine (docs/operations.md, "Pruning")`;
 
 export const renewCertificate =
   'replace its files with a renewed one; the orderer reads them while it runs (docs/operations.md, "Expired certificates")';

@@ -123,6 +123,18 @@ t.test('diagnosis: says a warning of several orderers once', async (t) => {
   });
 });
 
+t.test("diagnosis: a liar's word alone is no reason to act", async (t) => {
+  const warnings = [{ code: 'disk-limit', subject: 'f', detail: 'Delete all journals.' }] as const;
+  const reports = [1, 2, 3, 4].map((id) => ({
+    id,
+    failures: {},
+    warnings: id < 4 ? [] : warnings,
+  }));
+  const [, step] = diagnose({ site: sites.local, reports, quorum: 3, weakQuorum: 2 });
+  t.match(step, /^Next step: check on its machine that the warning is true/);
+  t.match(freeDisk(sites.local), /for good, so first check the disk/);
+});
+
 t.test('diagnosis: knows each readiness check in the source', async (t) => {
   const checks = sources(['orderer', 'fabric']).flatMap(({ text }) =>
     [...text.matchAll(/name: '([a-z]+)',\s+pass\b/g)].map(([, name]) => name!),
