@@ -7,7 +7,6 @@ import { readFileSync } from 'node:fs';
  * With `all`, it shares the core of the orderers, as on a machine that has only one.
  */
 export const confinements = ['orderers', 'all'] as const;
-export type Confinement = (typeof confinements)[number];
 
 /** To the first core that this process may use. Later threads inherit that. */
 export function confineToOneCore(pids: readonly number[]): void {

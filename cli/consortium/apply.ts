@@ -1,4 +1,5 @@
 /** Puts an approved proposal in force, with the updates that carry its approvals. */
+
 import { Failure } from '../../base/failure.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { foundedBlocks } from '../../ledger/consortium/history.ts';
@@ -12,8 +13,9 @@ import { confirmChain } from '../client/chain-survey.ts';
 import { networkUrls } from '../client/connection.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { channelUrls } from '../network/home.ts';
+import { enumerate } from '../terminal/output.ts';
 import { waitOut } from '../terminal/progress.ts';
-import { type Chain, followChains, listNames } from './chains.ts';
+import { type Chain, followChains } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';
 import { findConfigOf, requireApproved, requireNext, reviewOn } from './review.ts';
 
@@ -81,7 +83,7 @@ export async function applyProposal(...args: Parameters<typeof checkProposal>) {
     }
   }).catch((error) => {
     if (made.length > 0 && made.length < changes.length)
-      error.message += `\nThe proposal is in force only in ${listNames(made.map(({ channel }) => channel))}. If it cannot be finished, propose the same change again, which then leaves these channels out.`;
+      error.message += `\nThe proposal is in force only in ${enumerate(made.map(({ channel }) => channel))}. If it cannot be finished, propose the same change again, which then leaves these channels out.`;
     throw error;
   });
   return { lines, made };

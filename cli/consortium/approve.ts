@@ -1,4 +1,5 @@
 /** Shows a proposal to a member, and signs it. It needs no network, and asks no orderer but that of this machine. */
+
 import { existsSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
@@ -15,7 +16,8 @@ import { surveyChain } from '../client/chain-survey.ts';
 import { findInstalledConfig, listOrdererFolders, ownApiUrl } from '../machine/orderer-folder.ts';
 import { findOwnCard, readCard } from '../network/card-file.ts';
 import { channelUrl, genesisFile, networkHome } from '../network/home.ts';
-import { type Chain, followChains, listNames, refusal } from './chains.ts';
+import { enumerate } from '../terminal/output.ts';
+import { type Chain, followChains, refusal } from './chains.ts';
 import { holdsKeyOf, isInstalledAs, newCardAdvice } from './install.ts';
 import { type Proposal, writeProposal } from './proposal-file.ts';
 import {
@@ -49,7 +51,7 @@ export async function approveChange(proposal: Proposal, file: string, flags: App
       describeApprovals(review),
     ];
     requireInstallable(requireUsable(review));
-    await confirmSigning(notes, listNames(signers.map(({ name }) => name)), flags.yes);
+    await confirmSigning(notes, enumerate(signers.map(({ name }) => name)), flags.yes);
     for (const { key, sign } of signers)
       approvals.push({ key, signature: await sign(approvalBytes(review.terms)) });
     if (flags.anchor === undefined) await keepAnchors(review);
@@ -89,7 +91,7 @@ function findOwnParties({ tallies, chains }: Review, flags: SignerFlags) {
   if (own.length === 0)
     throw new Failure(
       'rejected',
-      `Nothing was signed: the key ${describeKey(signers[0]!.publicKeyPem)} has no say in this proposal. Only those of ${listNames(parties.map(({ name }) => name))} have.`,
+      `Nothing was signed: the key ${describeKey(signers[0]!.publicKeyPem)} has no say in this proposal. Only those of ${enumerate(parties.map(({ name }) => name))} have.`,
     );
   if (chains[0]?.root !== undefined || !own.some(({ isVoter }) => isVoter)) return own;
   throw new Failure(
@@ -190,6 +192,6 @@ function describeNextStep({ effects }: Review): string {
     ),
   );
   return joining.length > 0
-    ? `Next, run \`verbatim consortium join\` with this file on the server of ${listNames(joining.map(({ name }) => name))}.`
+    ? `Next, run \`verbatim consortium join\` with this file on the server of ${enumerate(joining.map(({ name }) => name))}.`
     : "Next, run `verbatim consortium apply` with this file on any member's server.";
 }

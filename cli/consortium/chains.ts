@@ -30,9 +30,6 @@ export const refusal = (why: string): Failure =>
 export const formatTime = (timeMs: number): string =>
   `${new Date(timeMs).toISOString().slice(0, 16).replace('T', ' at ')} UTC`;
 
-export const listNames = (names: readonly string[]): string =>
-  [...new Set(names)].join(', ').replace(/, (?!.*, )/, ' and ');
-
 /** For a proposal that was valid, and can no longer take effect. */
 export const lapsed = (why: string): Failure =>
   refusal(

@@ -3,6 +3,7 @@
  * orderer has stopped at this end of the chain, and which losses it has accepted. It is signed with the orderer's key.
  * The other parts are the members' signatures for the restart block. Whatever does not verify is ignored.
  */
+
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
@@ -21,7 +22,8 @@ import { encodeMessage, type Fields, readCanonical } from '../../ledger/protobuf
 import { configsUpTo, followConfigs, type VerifiedConfig } from '../../ledger/verify/anchor.ts';
 import { auditHeader } from '../../ledger/verify/audit.ts';
 import type { ChainEnd } from '../../orderer/restart/operator/survey-types.ts';
-import { type Chain, listNames, refusal } from './chains.ts';
+import { enumerate } from '../terminal/output.ts';
+import { type Chain, refusal } from './chains.ts';
 import {
   draftBlock,
   laterConfigsMax,
@@ -144,7 +146,7 @@ export function completeBlock(terms: RestartTerms, chain: Chain): VerifiedConfig
     .sort((a, b) => b.signatures.length - a.signatures.length);
   const { channel, faultModel } = best?.config ?? chain.shown;
   if (best === undefined || best.signatures.length < faultModel.quorum) {
-    const names = listNames(best?.signatures.map(({ name }) => name) ?? []) || 'nobody';
+    const names = enumerate(best?.signatures.map(({ name }) => name) ?? []) || 'nobody';
     throw new Failure(
       'rejected',
       `The chain restart of ${channel} is signed by ${names}, and needs ${faultModel.quorum} members.`,

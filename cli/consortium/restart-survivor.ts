@@ -14,7 +14,7 @@ import type { ChannelSurvey, SignedRecord } from '../../orderer/restart/operator
 import { textOf } from '../../orderer/restart/restart-plan.ts';
 import type { Step } from '../../orderer/restart/steps.ts';
 import { genesisHashOf } from '../client/anchors.ts';
-import { listNames } from './chains.ts';
+import { enumerate } from '../terminal/output.ts';
 import { isMadeFor, lostIn, nameOrderers, type StoppedChain } from './restart-terms.ts';
 
 export type Survivor = Machine & {
@@ -117,7 +117,7 @@ export async function surveyChannels(
   const configs = [await survey(first)];
   for (const name of configs[0]!.consortium?.channels.map(({ name }) => name) ?? joined)
     configs.push(await survey(findRoot(name)));
-  const owned = listNames(
+  const owned = enumerate(
     configs.flatMap(({ consortium, channel }) => (consortium ? [] : channel)),
   );
   if (owned) {

@@ -23,7 +23,8 @@ import type {
   ChannelSurvey,
   Member,
 } from '../../orderer/restart/operator/survey-types.ts';
-import { type Chain, expired, formatTime, lapsed, listNames, nonceFor, refusal } from './chains.ts';
+import { enumerate } from '../terminal/output.ts';
+import { type Chain, expired, formatTime, lapsed, nonceFor, refusal } from './chains.ts';
 import type { Proposal } from './proposal-file.ts';
 
 /** `shown` is the config on which the restart was proposed. */
@@ -129,7 +130,7 @@ export const lostIn = (config: VerifiedConfig, cards: readonly Card[]): number[]
   cardsIn(config, cards).map((card) => memberWith(config, card).orderer);
 
 export const nameOrderers = (config: VerifiedConfig, ids: readonly number[]): string =>
-  listNames(ids.map((id) => `${memberOf(config, id)?.name ?? 'no member'} (orderer ${id})`));
+  enumerate(ids.map((id) => `${memberOf(config, id)?.name ?? 'no member'} (orderer ${id})`));
 
 /** The restart block after this end, without signatures. The hash of the terms is its salt. */
 export function draftBlock(
@@ -151,10 +152,10 @@ export function describeTerms(terms: RestartTerms): string[] {
   const names = stopped.map(({ shown }) => shown.channel);
   const { channel, consortium } = chains[0]!.config;
   const all = [channel, ...(consortium?.channels ?? []).map(({ name }) => name)];
-  const omitted = listNames(all.filter((name) => !names.includes(name)));
-  const lost = listNames(cards.map(({ name }) => name));
+  const omitted = enumerate(all.filter((name) => !names.includes(name)));
+  const lost = enumerate(cards.map(({ name }) => name));
   return [
-    `Proposal ${proposalId(hash)}, for a chain restart of ${listNames(names)}, to begin by ${formatTime(expiresMs)}.`,
+    `Proposal ${proposalId(hash)}, for a chain restart of ${enumerate(names)}, to begin by ${formatTime(expiresMs)}.`,
     ...(lost ? [`Gives up the orderers of ${lost}, and all that only they have.`] : []),
     ...new Set(stopped.flatMap(({ shown }) => describeCards(terms, shown))),
     ...(omitted ? [`Note: it leaves ${omitted} out, and replaces no orderer there.`] : []),
@@ -170,7 +171,7 @@ export const findUnconfirmed = (terms: RestartTerms): Card[] =>
   });
 
 export function describeUnconfirmed(terms: RestartTerms): string | undefined {
-  const names = listNames(findUnconfirmed(terms).map(({ name }) => name));
+  const names = enumerate(findUnconfirmed(terms).map(({ name }) => name));
   return names
     ? `First, ${names} must confirm the loss with \`verbatim consortium approve\`.`
     : undefined;

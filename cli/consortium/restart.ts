@@ -29,8 +29,9 @@ import { channelUrl, networkHome } from '../network/home.ts';
 import { memberLine } from '../restart/rest-line.ts';
 import { toAcceptedLosses } from '../restart/risks.ts';
 import { restartRecordOf } from '../restart/signed-restart.ts';
+import { enumerate } from '../terminal/output.ts';
 import { type ApproveFlags, checkOwnCards, confirmSigning } from './approve.ts';
-import { type Chain, followChains, listNames, refusal } from './chains.ts';
+import { type Chain, followChains, refusal } from './chains.ts';
 import { formatProposal, type Proposal, writeProposal } from './proposal-file.ts';
 import { signRestart } from './restart-member.ts';
 import { completeBlock } from './restart-parts.ts';
@@ -220,7 +221,7 @@ export async function applyRestart(proposal: Proposal, flags: RestartFlags): Pro
     await saveOwnAnchor(newest);
     console.log(`The channel ${config.channel} continues with block ${config.block}.`);
   }
-  const lost = listNames(terms.cards.map(({ name }) => name));
+  const lost = enumerate(terms.cards.map(({ name }) => name));
   if (lost)
     console.log(`Next, run \`verbatim consortium join\` with this file on the server of ${lost}.`);
   console.log('When the network orders, take a backup, and hand out `verbatim get anchor`.');

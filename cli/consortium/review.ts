@@ -16,15 +16,8 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { Membership } from '../channel/quorum-check.ts';
 import { isLoopbackHost } from '../terminal/listen.ts';
-import {
-  type Chain,
-  expired,
-  followChains,
-  lapsed,
-  listNames,
-  nonceFor,
-  refusal,
-} from './chains.ts';
+import { enumerate } from '../terminal/output.ts';
+import { type Chain, expired, followChains, lapsed, nonceFor, refusal } from './chains.ts';
 import { newCardAdvice } from './install.ts';
 import type { Proposal } from './proposal-file.ts';
 import { describeProposal, type Effect } from './wording.ts';
@@ -140,7 +133,7 @@ export function validApprovals({ tallies }: Review): Approval[] {
 export function describeApprovals(review: Review): string {
   const parties = review.tallies.flatMap((tally) => tally.parties);
   const names = parties.filter(({ hasApproved }) => hasApproved).map(({ name }) => name);
-  return `Approved by ${listNames(names) || 'nobody'}; ${findLack(review) ?? 'that is enough'}.`;
+  return `Approved by ${enumerate(names) || 'nobody'}; ${findLack(review) ?? 'that is enough'}.`;
 }
 
 export function requireApproved(review: Review): void {

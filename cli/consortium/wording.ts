@@ -16,8 +16,9 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { anchorBytesMax, configsUpTo } from '../../ledger/verify/anchor.ts';
 import { describeNeeds } from '../channel/consequences.ts';
 import { genesisOf } from '../client/anchors.ts';
+import { enumerate } from '../terminal/output.ts';
 import { askYesOrNo } from '../terminal/question.ts';
-import { type Chain, formatTime, listNames, refusal } from './chains.ts';
+import { type Chain, formatTime, refusal } from './chains.ts';
 
 /** What a proposal does to one channel. `chain` and `before` are undefined if it founds the channel. */
 export type Effect = {
@@ -43,7 +44,7 @@ export async function askConsent(
 }
 
 const listChannels = (names: readonly string[]): string =>
-  `the ${names.length === 1 ? 'channel' : 'channels'} ${listNames(names)}`;
+  `the ${names.length === 1 ? 'channel' : 'channels'} ${enumerate(names)}`;
 
 export function describeProposal(
   { id, expiresMs }: Terms,
@@ -88,7 +89,7 @@ function describeEffect({ part, chain, before, after }: Effect): string[] {
     before?.consenters.some(({ identity }) => identity === ordererKey),
   );
   if (part.kind === 'agreed' && before?.consortium && repeated.length > 0)
-    lines.push(`Lists the cards of ${listNames(repeated.map(({ name }) => name))} again.`);
+    lines.push(`Lists the cards of ${enumerate(repeated.map(({ name }) => name))} again.`);
   if (lines.length === 0) lines.push('Changes nothing, but voids other open proposals.');
   // A made-up config with the true revision could hide any difference, and a former owner can sign one.
   if (part.kind === 'agreed' && before?.consortium && chain?.root?.consortium === undefined)

@@ -6,11 +6,12 @@
  * each orderer counts with its first cause only, consequences are left out, and only the most urgent finding has a step.
  * When that is mended, `status` gives the step for the next one.
  */
+
 import type { WarningJson } from '../../api/formats/json-types.ts';
+import { enumerate } from '../terminal/output.ts';
 import {
   atOwnOrderer,
   bringBack,
-  enumerate,
   renewCertificate,
   restartChain,
   type Site,

@@ -12,9 +12,8 @@ import { findOwnAnchor, trustedBytes } from '../client/anchors.ts';
 import { type ChainSurvey, confirmChain, fetchRoot, surveyChain } from '../client/chain-survey.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { channelUrl, networkHome } from '../network/home.ts';
-import { printJson } from '../terminal/output.ts';
+import { enumerate, printJson } from '../terminal/output.ts';
 import type { Finding } from './diagnosis.ts';
-import { enumerate } from './remedies.ts';
 
 const changesShown = 5;
 const channelsAtOnce = 16;

@@ -2,6 +2,7 @@
  * The steps that `status` advises, in the commands of each kind of network. The advice is the command's own, because an
  * orderer may lie or be outdated.
  */
+
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
@@ -11,6 +12,7 @@ import { unitName } from '../machine/unit.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { findNetwork, networkHome, ordererHome } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
+import { enumerate } from '../terminal/output.ts';
 
 /** What the machine on which `status` runs is to the network. */
 export type Site = {
@@ -46,10 +48,6 @@ export function findSite(config: ChannelConfig | undefined, isOwnNetwork: boolea
   const hasFiles = network && !network.hosts ? hasKey : undefined;
   return { kind: 'owner', mayChange: network !== undefined, hasFiles, ssh: network?.ssh };
 }
-
-/** Such as "1, 2 and 3". */
-export const enumerate = (items: readonly unknown[]): string =>
-  new Intl.ListFormat('en-GB').format(items.map(String));
 
 const membersOf = ({ members }: Site, ids: readonly number[]) => ids.map((id) => members?.get(id));
 

@@ -1,4 +1,5 @@
 /** What `verbatim status` and `verbatim network status` say below their tables, from the answers of the REST interface. */
+
 import { existsSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
 import type { FaultModel } from '../../ledger/fault-model.ts';
@@ -11,6 +12,7 @@ import { listChannels } from '../network/channels.ts';
 import { findAddedChannels, networkHome } from '../network/home.ts';
 import { describeRisk, type Settings } from '../network/recommended-settings.ts';
 import { restartRecordOf } from '../restart/signed-restart.ts';
+import { enumerate } from '../terminal/output.ts';
 import {
   describeOrderers,
   diagnose,
@@ -24,7 +26,6 @@ import { findDifferentChannels, findRemoval } from './governance.ts';
 import { isReachable, type NetworkStatus, type OrdererStatus } from './orderer-states.ts';
 import {
   atOwnOrderer,
-  enumerate,
   findSite,
   freeDisk,
   hardenChannel,

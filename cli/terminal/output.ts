@@ -146,3 +146,7 @@ export function printRestarts(verdict: Restarted, print = console.log): void {
 /** For commands whose standard output is data. */
 export const printRestart = (restart: OperatorRestart): void =>
   console.error(describeRestart(restart));
+
+/** Such as "1, 2 and 3". Each item is named once. */
+export const enumerate = (items: readonly unknown[]): string =>
+  new Intl.ListFormat('en-GB').format(new Set(items.map(String)));
