@@ -47,7 +47,8 @@ t.test(
     for (const id of consenters) await until(async () => (await orderers.readiness(id)).ready);
     t.equal((await orderers.askOperations(1, '/healthz')).status, 200);
     t.equal(await orderers.submit(2, 'x'.repeat(900_000)), 200);
-    t.match(orderers.logs.get(1), /connected .*route=TLS/);
+    // Either orderer of a pair may dial, and only that one logs the route.
+    t.match([...orderers.logs.values()].join('\n'), /connected .*route=TLS/);
 
     // Each config has connections of its own.
     t.equal(await orderers.update(1, createTimeoutUpdate(orderers)), 201);
