@@ -44,8 +44,6 @@ Columns read(Call& call, addon::As<Columns>) {
 
 namespace {
 
-using Digest = std::span<uint8_t, 32>;
-
 struct ScannerWrap : Scanner {
   using Scanner::Scanner;
 
@@ -76,7 +74,7 @@ Rows read(Call& call, addon::As<Rows>) {
   return {envelopeIds.subspan(from * envelopeIdBytes, count * envelopeIdBytes)};
 }
 
-struct TableWrap {
+struct TableWrap : EnvelopeIdTable {
   static Napi::Function define(Napi::Env env) {
     using Class = addon::Class<TableWrap>;
     return Class::DefineClass(env, "EnvelopeIdTable",
@@ -90,26 +88,21 @@ struct TableWrap {
   }
 
   static std::unique_ptr<TableWrap> create(Call& call, uint32_t capacity) {
-    const bool isInRange = capacity >= 1 && capacity <= EnvelopeIdTable::capacityMax;
+    const bool isInRange = capacity >= 1 && capacity <= capacityMax;
     if (!call.require(isInRange, "capacity must be from 1 to 2^30")) return nullptr;
     auto wrap = std::make_unique<TableWrap>();
-    wrap->table = EnvelopeIdTable::create(capacity);
-    if (!call.require(wrap->table != nullptr, "no memory for a table of this capacity")) return {};
+    if (!call.require(wrap->open(capacity), "no memory for a table of this capacity")) return {};
     return wrap;
   }
-
-  int64_t bytes() const { return table->bytes(); }
-  uint32_t size() const { return table->size(); }
-  uint32_t capacity() const { return table->capacity(); }
 
   uint32_t has(Call& call, Rows rows, std::span<uint8_t> found) const {
     const size_t count = rows.envelopeIds.size() / envelopeIdBytes;
     if (!call.require(found.size() >= count, "`found` is too short")) return 0;
-    return table->has(rows.envelopeIds, found.data());
+    return EnvelopeIdTable::has(rows.envelopeIds, found.data());
   }
 
   Napi::Value find(Call& call, Digest envelopeId) const {
-    const Place* place = table->find(envelopeId.data());
+    const Place* place = EnvelopeIdTable::find(envelopeId.data());
     if (place == nullptr) return call.env().Undefined();
     Napi::Object found = Napi::Object::New(call.env());
     found.Set("high", place->high);
@@ -119,11 +112,11 @@ struct TableWrap {
 
   uint32_t add(Call& call, Rows rows, uint32_t high, uint32_t low) {
     uint32_t added = 0;
-    call.require(table->add(rows.envelopeIds, {high, low}, &added), tableFull);
+    call.require(EnvelopeIdTable::add(rows.envelopeIds, {high, low}, &added), tableFull);
     return added;
   }
 
-  void remove(Rows rows) { table->remove(rows.envelopeIds); }
+  void remove(Rows rows) { EnvelopeIdTable::remove(rows.envelopeIds); }
 
   /// Further arguments: the four fields of each batch. `sizes` gets the number of envelopes and of
   /// bytes in the block.
@@ -146,13 +139,12 @@ struct TableWrap {
     call.require(bytes <= UINT32_MAX, "the batches exceed 4 GiB");
     if (!call.good()) return;
     AssembledBlock assembled{data.data(), envelopeIds.data(), dataHash.data()};
-    if (!call.require(bulk::assemble(batches, *table, block, assembled), tableFull)) return;
+    if (!call.require(bulk::assemble(batches, *this, block, assembled), tableFull)) return;
     sizes[0] = assembled.count;
     sizes[1] = static_cast<uint32_t>(assembled.bytes);
   }
 
   static constexpr const char* tableFull = "the envelope ID table is full";
-  std::unique_ptr<EnvelopeIdTable> table;
 };
 
 /// Returns the number of bytes that were copied.
@@ -178,9 +170,6 @@ void sha256(Call& call, Digest digest) {
   while (call.hasMore()) sha256.update(call.next<Bytes>());
   if (call.good()) sha256.finish(digest.data());
 }
-
-/// True if `data` is common.BlockData; then `digest` is the hash of its envelopes.
-bool dataHash(Bytes data, Digest digest) { return hashData(data, digest.data()); }
 
 /// True if all envelopes are canonical; then `into` has their IDs.
 bool envelopeIds(Call& call, Bytes data, std::span<uint8_t> into) {
@@ -208,7 +197,7 @@ Napi::Object start(Napi::Env env, Napi::Object exports) {
   exports.Set("tree", tree::define(env));
   addon::setFunction<gather>(exports, "gather");
   addon::setFunction<sha256>(exports, "sha256");
-  addon::setFunction<dataHash>(exports, "dataHash");
+  addon::setFunction<hashData>(exports, "dataHash");
   addon::setFunction<countEnvelopes>(exports, "envelopeCount");
   addon::setFunction<envelopeIds>(exports, "envelopeIds");
   return exports;

@@ -11,6 +11,7 @@
 namespace bulk {
 
 using Bytes = std::span<const uint8_t>;
+using Digest = std::span<uint8_t, 32>;
 
 constexpr size_t envelopeIdBytes = 32;
 

@@ -1,11 +1,10 @@
 #include "assemble.h"
 
 #include "../../rdma-binding/native/addon/sha256.h"
+#include "block_data.h"
 
 namespace bulk {
 namespace {
-
-constexpr uint8_t dataTag = 0x0a;  // common.BlockData.data
 
 uint8_t* writeFramed(uint8_t* to, Bytes envelope) {
   *to++ = dataTag;

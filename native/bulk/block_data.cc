@@ -11,13 +11,13 @@ int64_t countEnvelopes(Bytes data) {
   return isData ? count : -1;
 }
 
-bool hashData(Bytes data, uint8_t* digest) {
+bool hashData(Bytes data, Digest digest) {
   addon::Sha256 sha256;
   const bool isData = forEachEnvelope(data, [&](Bytes envelope) {
     sha256.update(envelope);
     return true;
   });
-  sha256.finish(digest);
+  sha256.finish(digest.data());
   return isData;
 }
 

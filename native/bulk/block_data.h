@@ -2,7 +2,6 @@
 // `BlockDataReader` of bulk.ts.
 #pragma once
 
-#include "../bytes.h"
 #include "envelope.h"
 
 namespace bulk {
@@ -16,10 +15,9 @@ bool forEachEnvelope(Bytes data, Take take) {
   const uint8_t* at = data.data();
   const uint8_t* const end = at + data.size();
   for (size_t count = 0; at != end; count++) {
-    uint64_t length;
-    if (count == envelopesLimit || *at++ != dataTag || !readVarint(at, end, length)) return false;
-    if (length > static_cast<size_t>(end - at) || !take(Bytes(at, length))) return false;
-    at += length;
+    if (count == envelopesLimit || *at++ != dataTag) return false;
+    Bytes envelope;
+    if (!readDelimited(at, end, envelope) || !take(envelope)) return false;
   }
   return true;
 }
@@ -28,7 +26,7 @@ bool forEachEnvelope(Bytes data, Take take) {
 int64_t countEnvelopes(Bytes data);
 
 /// Writes the SHA-256 of the concatenated envelopes; false if the data is malformed.
-bool hashData(Bytes data, uint8_t* digest);
+bool hashData(Bytes data, Digest digest);
 
 /// Writes the envelope IDs, 32 bytes each; false if an envelope is not canonical.
 bool readEnvelopeIds(Bytes data, uint8_t* envelopeIds);

@@ -48,12 +48,7 @@ bool readMessage(Bytes message, Take take) {
 
 /// Reads `tag`, a length above 0, and that many bytes.
 inline bool readPart(uint8_t tag, const uint8_t*& at, const uint8_t* end, Bytes& part) {
-  uint64_t length;
-  if (at == end || *at++ != tag || !readVarint(at, end, length)) return false;
-  if (length == 0 || length > static_cast<size_t>(end - at)) return false;
-  part = Bytes(at, length);
-  at += length;
-  return true;
+  return at != end && *at++ == tag && readDelimited(at, end, part) && !part.empty();
 }
 
 }  // namespace

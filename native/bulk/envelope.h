@@ -46,6 +46,15 @@ struct Headers {
   return true;
 }
 
+/// Reads a length and that many bytes, and advances past them.
+[[nodiscard]] inline bool readDelimited(const uint8_t*& at, const uint8_t* end, Bytes& part) {
+  uint64_t length;
+  if (!readVarint(at, end, length) || length > static_cast<size_t>(end - at)) return false;
+  part = Bytes(at, length);
+  at += length;
+  return true;
+}
+
 [[nodiscard]] bool readEnvelope(Bytes bytes, Envelope& envelope);
 
 [[nodiscard]] bool readHeaders(Bytes payload, Headers& headers);

@@ -17,15 +17,13 @@ std::unique_ptr<Item[], EnvelopeIdTable::Unmap> EnvelopeIdTable::map(size_t coun
   return {memory == MAP_FAILED ? nullptr : static_cast<Item*>(memory), Unmap{bytes}};
 }
 
-std::unique_ptr<EnvelopeIdTable> EnvelopeIdTable::create(uint32_t capacity) {
-  std::unique_ptr<EnvelopeIdTable> table(new (std::nothrow) EnvelopeIdTable);
-  if (!table || getentropy(table->seed_, sizeof table->seed_) != 0) return nullptr;
+bool EnvelopeIdTable::open(uint32_t capacity) {
   const uint32_t slots = std::bit_ceil(capacity * 2);  // at most half full: short probe sequences
-  table->capacity_ = capacity;
-  table->mask_ = slots - 1;
-  table->entries_ = map<Entry>(capacity);
-  table->slots_ = map<Slot>(slots);
-  return table->entries_ && table->slots_ ? std::move(table) : nullptr;
+  capacity_ = capacity;
+  mask_ = slots - 1;
+  entries_ = map<Entry>(capacity);
+  slots_ = map<Slot>(slots);
+  return entries_ && slots_ && getentropy(seed_, sizeof seed_) == 0;
 }
 
 // One wide multiplication is enough: IDs are SHA-256 values, so 16 of their bytes distinguish them.

@@ -25,13 +25,14 @@ class EnvelopeIdTable {
   /// The most whose slots a 32-bit number can count. The channel settings allow far less.
   static constexpr uint32_t capacityMax = 1u << 30;
 
-  /// Null if memory or randomness is not available. `capacity` is 1 … capacityMax.
-  static std::unique_ptr<EnvelopeIdTable> create(uint32_t capacity);
+  /// To be called once, before all else. False if memory or randomness is not available.
+  /// `capacity` is 1 … capacityMax.
+  [[nodiscard]] bool open(uint32_t capacity);
 
   uint32_t size() const { return size_; }
   uint32_t capacity() const { return capacity_; }
   /// Reserved memory. The system maps each page on first use.
-  size_t bytes() const { return capacity_ * sizeof(Entry) + (size_t{mask_} + 1) * sizeof(Slot); }
+  int64_t bytes() const { return capacity_ * sizeof(Entry) + (size_t{mask_} + 1) * sizeof(Slot); }
 
   /// Null if the table does not contain the ID. The pointer is valid until the next change.
   const Place* find(const uint8_t* envelopeId) const;
@@ -70,8 +71,6 @@ class EnvelopeIdTable {
   /// Zeros, in pages that use no memory before they are written. `calloc` would write all of them.
   template <typename Item>
   static std::unique_ptr<Item[], Unmap> map(size_t count);
-
-  EnvelopeIdTable() = default;
 
   uint32_t hash(const uint8_t* envelopeId) const;
   /// The slot of this ID, or the empty slot at which the search for it ends.

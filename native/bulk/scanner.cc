@@ -28,11 +28,9 @@ int64_t Scanner::scanList(Bytes list, const Columns& into) const {
   const uint8_t* const end = at + list.size();
   size_t row = 0;
   for (; at != end; row++) {
-    uint64_t length;
-    if (row == into.rowsMax || !readVarint(at, end, length)) return -1;
-    if (length > static_cast<size_t>(end - at)) return -1;
-    fillRow(list, Bytes(at, length), row, into);
-    at += length;
+    Bytes envelope;
+    if (row == into.rowsMax || !readDelimited(at, end, envelope)) return -1;
+    fillRow(list, envelope, row, into);
   }
   return static_cast<int64_t>(row);
 }

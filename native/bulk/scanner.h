@@ -31,8 +31,6 @@ class Scanner {
  public:
   Scanner(std::string channel, uint32_t envelopeBytesMax, bool anyone)
       : channel_(std::move(channel)), envelopeBytesMax_(envelopeBytesMax), anyone_(anyone) {}
-  Scanner(const Scanner&) = delete;
-  Scanner& operator=(const Scanner&) = delete;
 
   /// Adds the next writer of the rule. Of equal writers, the first one counts.
   void addWriter(Bytes writer) { writers_.emplace(text(writer), writerCount_++); }
