@@ -30,10 +30,9 @@ void writeAll(LoopbackEndpoint& shared, const Mac& mac, const std::atomic<uint64
   std::vector<std::byte> bytes;
   for (int number = 0; number < records; ++number) {
     bytes.assign(lengthOf(number), static_cast<std::byte>(number));
-    const Bytes parts[] = {bytes};
-    RecordContent content{parts, lengthOf(number), 0, {}, {}, {}};
+    RecordContent content{bytes, 0, {}, {}, {}};
     hash(content);
-    while (!ring.hasRoom(content.length)) {
+    while (!ring.hasRoom(bytes.size())) {
       require(ring.updateCredit(consumed.load(std::memory_order_acquire)));
       std::this_thread::yield();
     }

@@ -80,8 +80,7 @@ void sendRandom(Link& link, const Step& step) {
   }
   const bool isFlood = step.at % 32 == 1;
   const auto length = static_cast<uint32_t>(isFlood ? recordBytesMax(ringId) : step.value % 1024);
-  const Bytes parts[] = {Bytes(bytes).first(length)};
-  const RecordContent content{parts, length, step.at % (length + 1), {}, {}, {}};
+  const RecordContent content{Bytes(bytes).first(length), step.at % (length + 1), {}, {}, {}};
   while (link.pushRecord(ringId, content) && isFlood) continue;
 }
 

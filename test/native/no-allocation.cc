@@ -82,8 +82,7 @@ class TestPeer {
     static const std::array<std::byte, 5000> bytes{};
     link_->writeRegister(3, bytes.data());
     for (const uint32_t ring : {proposalRing, controlRing, payloadRing}) {
-      const Bytes parts[] = {bytes};
-      RecordContent content{parts, bytes.size(), 0, {}, {}, {}};
+      RecordContent content{bytes, 0, {}, {}, {}};
       hash(content);
       link_->pushRecord(ring, content);
     }

@@ -51,7 +51,7 @@ void Link::writeRegister(uint32_t registerIndex, const std::byte* body) noexcept
 }
 
 bool Link::pushRecord(uint32_t ringId, const RecordContent& content) noexcept {
-  if (!ringWriters_[ringId].hasRoom(content.length)) {
+  if (!ringWriters_[ringId].hasRoom(content.bytes.size())) {
     if (ringId == controlRing) awaitsDrain_ = true;
     return false;
   }
@@ -134,8 +134,8 @@ DisconnectReason Link::readBoard(int32_t connectionId, Burst& burst) noexcept {
     if (!ringWriters_[registerIndex - layout_.registerCount].updateCredit(consumed))
       return DisconnectReason::creditRule;
   }
-  const auto drainedBytes = static_cast<uint32_t>(
-      std::min(recordBytesMax(controlRing), layout_.ringBytes(controlRing) / 2));
+  const uint64_t drainedBytes =
+      std::min(recordBytesMax(controlRing), layout_.ringBytes(controlRing) / 2);
   if (awaitsDrain_ && ringWriters_[controlRing].hasRoom(drainedBytes) && burst.hasRoom(0)) {
     awaitsDrain_ = false;
     burst.add({connectionId, Event::drain, 0, 0, 0, {}, 0});

@@ -26,21 +26,9 @@ MacInput macInputOf(const RecordHeader& header, const Digest& hash1, const Diges
 }  // namespace
 
 void hash(RecordContent& content, Bytes knownHash2) noexcept {
-  const bool isKnown = knownHash2.size() == sizeof content.hash2;
-  Sha256 first, second;
-  size_t ahead = content.split;  // remaining bytes of part 1
-  for (const Bytes& part : content.parts) {
-    const size_t count = std::min(ahead, part.size());
-    first.update(part.first(count));
-    if (!isKnown) second.update(part.subspan(count));
-    ahead -= count;
-  }
-  content.hash1 = first.digest();
-  if (isKnown) {
-    std::memcpy(&content.hash2, knownHash2.data(), sizeof content.hash2);
-  } else {
-    content.hash2 = second.digest();
-  }
+  content.hash1 = Sha256().update(content.bytes.first(content.split)).digest();
+  if (!readValue(knownHash2, content.hash2))
+    content.hash2 = Sha256().update(content.bytes.subspan(content.split)).digest();
 }
 
 void RingWriter::writeWrapped(uint64_t position, Bytes bytes) noexcept {
@@ -52,7 +40,7 @@ void RingWriter::writeWrapped(uint64_t position, Bytes bytes) noexcept {
 
 void RingWriter::write(const RecordContent& content) noexcept {
   RecordHeader header{};
-  header.length = content.length;
+  header.length = static_cast<uint32_t>(content.bytes.size());
   header.split = content.split;
   header.position = written_;
   std::ranges::copy(content.words, header.words);
@@ -60,12 +48,8 @@ void RingWriter::write(const RecordContent& content) noexcept {
   std::ranges::copy(mac_.tag(asBytes(macInput)), header.tag);
 
   writeWrapped(written_, asBytes(header));
-  uint64_t position = written_ + sizeof header;
-  for (const Bytes& part : content.parts) {
-    writeWrapped(position, part);
-    position += part.size();
-  }
-  written_ += recordBytes(content.length);
+  writeWrapped(written_ + sizeof header, content.bytes);
+  written_ += recordBytes(header.length);
 }
 
 bool RingWriter::updateCredit(uint64_t consumed) noexcept {

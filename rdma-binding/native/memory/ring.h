@@ -3,17 +3,15 @@
 // returns credit in a register of the board that it writes.
 #pragma once
 
-#include "board.h"
 #include "layout.h"
 #include "mac.h"
 #include "region.h"
 
 namespace rdma {
 
-/** The content of one record: the concatenation of `parts`, hashed once for all peers. */
+/** The content of one record: two parts that meet at `split`, hashed once for all peers. */
 struct RecordContent {
-  std::span<const Bytes> parts;
-  uint32_t length;
+  Bytes bytes;
   uint32_t split;
   uint32_t words[2];
   Digest hash1;
@@ -32,7 +30,7 @@ class RingWriter {
         ringId_(ringId),
         mac_(mac) {}
 
-  bool hasRoom(uint32_t length) const noexcept {
+  bool hasRoom(uint64_t length) const noexcept {
     return recordBytes(length) <= ringBytes_ - (written_ - consumed_);
   }
   void write(const RecordContent& content) noexcept;

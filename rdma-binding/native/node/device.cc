@@ -186,8 +186,7 @@ class Device final {
                       uint32_t split, uint32_t word1, uint32_t word2, Napi::Value hash2) {
     const size_t length = bytes.size();
     if (ringId >= ringCount || length > recordBytesMax(ringId) || split > length) return 0;
-    RecordContent content{
-        {&bytes, 1}, static_cast<uint32_t>(length), split, {word1, word2}, {}, {}};
+    RecordContent content{bytes, split, {word1, word2}, {}, {}};
     hash(content, bytesOf(hash2));
     uint32_t pushed = 0;
     for (size_t i = 0; i < to.count; ++i) {
