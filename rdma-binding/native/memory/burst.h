@@ -21,11 +21,11 @@ struct Event {
 
   int32_t connectionId;
   int32_t kind;
-  int32_t offset;  // of the bytes in the inbox; the hashes or the head of a record precede them
-  int32_t length;
-  int32_t detail;  // register: its index; record: its split; disconnected: the reason
-  int32_t words[2];
-  int32_t zero;
+  int32_t offset = 0;  // of the bytes in the inbox; the hashes or the head of a record precede them
+  int32_t length = 0;
+  int32_t detail = 0;  // register: its index; record: its split; disconnected: the reason
+  int32_t words[2] = {};
+  int32_t zero = 0;
 };
 static_assert(sizeof(Event) == 32);
 

@@ -124,9 +124,8 @@ DisconnectReason Link::readBoard(int32_t connectionId, Burst& burst) noexcept {
       return DisconnectReason::noise;
     if (result != BoardReader::ReadResult::changed) continue;
     if (registerIndex < layout_.registerCount) {
-      burst.add(
-          {connectionId, Event::registerUpdate, 0, 0, static_cast<int32_t>(registerIndex), {}, 0},
-          registerBytes);
+      burst.add({connectionId, Event::registerUpdate, 0, 0, static_cast<int32_t>(registerIndex)},
+                registerBytes);
       continue;
     }
     uint64_t consumed;
@@ -138,11 +137,11 @@ DisconnectReason Link::readBoard(int32_t connectionId, Burst& burst) noexcept {
       std::min(recordBytesMax(controlRing), layout_.ringBytes(controlRing) / 2);
   if (awaitsDrain_ && ringWriters_[controlRing].hasRoom(drainedBytes) && burst.hasRoom(0)) {
     awaitsDrain_ = false;
-    burst.add({connectionId, Event::drain, 0, 0, 0, {}, 0});
+    burst.add({connectionId, Event::drain});
   }
   if (isPayloadDrained() && burst.hasRoom(0)) {
     awaitsPayloadDrain_ = false;
-    burst.add({connectionId, Event::drain, 0, 0, 0, {}, 0});
+    burst.add({connectionId, Event::drain});
   }
   return DisconnectReason::none;
 }
@@ -169,8 +168,7 @@ DisconnectReason Link::readRing(int32_t connectionId, uint32_t ringId, Burst& bu
                0,
                0,
                static_cast<int32_t>(header.split),
-               {static_cast<int32_t>(header.words[0]), static_cast<int32_t>(header.words[1])},
-               0},
+               {static_cast<int32_t>(header.words[0]), static_cast<int32_t>(header.words[1])}},
               header.length, hashes);
   }
   if (ring.isCreditDue()) {

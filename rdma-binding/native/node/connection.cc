@@ -20,7 +20,7 @@ void Connection::onReadable() noexcept {
       break;
     case Arrival::message:
       hasMessage = true;
-      burst_.add({id, Event::message, 0, 0, 0, {}, 0}, arrival.bytes);
+      burst_.add({id, Event::message}, arrival.bytes);
       break;
   }
 }
@@ -42,7 +42,7 @@ void Connection::deliverRead() noexcept {
   if (!hasReadResult() || !burst_.hasRoom(endpoint->readResult().size())) return;
   const std::span<const std::byte> bytes = endpoint->readResult();
   std::memcpy(burst_.writePosition(), bytes.data(), bytes.size());
-  burst_.add({id, Event::readComplete, 0, 0, 0, {}, 0}, bytes.size());
+  burst_.add({id, Event::readComplete}, bytes.size());
   isReading_ = false;
 }
 

@@ -1,6 +1,4 @@
-// The class `Device` of interface.ts: calls the reactor and its connections.
-#include <cstring>
-
+// The class `Device` of interface.ts: a reactor, with calls of its connections.
 #include "functions.h"
 #include "reactor.h"
 
@@ -8,8 +6,10 @@ namespace rdma {
 
 namespace {
 
-class Device final {
+class Device final : public Reactor {
  public:
+  using Reactor::Reactor;
+
   static Napi::Function define(Napi::Env env) {
     using Class = addon::Class<Device>;
     return Class::DefineClass(env, "Device",
@@ -30,7 +30,7 @@ class Device final {
                                Class::method<&Device::countUnsentPayload>("countUnsentPayload"),
                                Class::method<&Device::flush>("flush"),
                                Class::method<&Device::heartbeat>("heartbeat"),
-                               Class::method<&Device::disconnect>("disconnect"),
+                               Class::method<&Device::remove>("disconnect"),
                                Class::method<&Device::close>("close"),
                                Class::method<&Device::grant>("grant"),
                                Class::method<&Device::writeLocal>("writeLocal"),
@@ -61,13 +61,12 @@ class Device final {
     const std::span<std::byte> slots = bytesOf(events);
     const Burst burst({reinterpret_cast<Event*>(slots.data()), slots.size() / sizeof(Event)},
                       bytesOf(inbox));
-    auto device = std::make_unique<Device>();
+    auto device =
+        std::make_unique<Device>(call.env(), std::move(*provider), burst,
+                                 onBurst.As<Napi::Function>(), std::chrono::microseconds(pollUs));
     device->self_ = Napi::Persistent(call.info.This());
     device->events_ = Napi::Persistent(events);
     device->inbox_ = Napi::Persistent(inbox);
-    device->reactor_ =
-        std::make_unique<Reactor>(call.env(), std::move(*provider), burst,
-                                  onBurst.As<Napi::Function>(), std::chrono::microseconds(pollUs));
     return device;
   }
 
@@ -75,33 +74,29 @@ class Device final {
   // ── connections ──
 
   void listen(Call& call, const std::string& address) {
-    const Result<bool> listening = reactor_->listen(address);
+    const Result<bool> listening = Reactor::listen(address);
     if (!listening) raise(call.env(), listening.failure());
   }
 
-  int32_t connect(const std::string& address) { return reactor_->connect(address); }
-  int32_t connectOver(int descriptor) { return reactor_->connectOver(descriptor); }
-  std::string takeAcceptFailure() { return reactor_->takeAcceptFailure(); }
-
   std::string whyEnded(int32_t id) {
-    const Connection* connection = reactor_->find(id);
-    return connection == nullptr ? reactor_->connectFailure() : connection->endpoint->whyEnded();
+    const Connection* connection = find(id);
+    return connection == nullptr ? connectFailure() : connection->endpoint->whyEnded();
   }
 
   void adopt(Call& call, int descriptor, Bytes received) {
-    const Result<bool> adopted = reactor_->adopt(descriptor, received);
+    const Result<bool> adopted = Reactor::adopt(descriptor, received);
     if (!adopted) raise(call.env(), adopted.failure());
   }
 
   bool send(int32_t id, Bytes message) {
-    Connection* connection = reactor_->find(id);
+    Connection* connection = find(id);
     return connection != nullptr && connection->endpoint->send(message) == Code::ok;
   }
 
   using StreamKey = std::span<const std::byte, streamKeyBytes>;
 
   void protect(int32_t id, StreamKey sending, StreamKey receiving) {
-    if (Connection* connection = reactor_->find(id))
+    if (Connection* connection = find(id))
       connection->endpoint->protect(sending, receiving);
   }
 
@@ -120,7 +115,7 @@ class Device final {
 
   Napi::Value grantRegions(Napi::Env env, int32_t id, std::span<const uint64_t> sizes,
                            Rights rights) noexcept {
-    Connection* connection = reactor_->find(id);
+    Connection* connection = find(id);
     if (connection == nullptr) return raise(env, {Code::peerGone, "the connection has ended"});
     std::vector<RegionToken> tokens;
     for (const uint64_t bytes : sizes) {
@@ -131,10 +126,8 @@ class Device final {
     return toBytes(env, std::as_bytes(std::span(tokens)));
   }
 
-  void disconnect(int32_t id) { reactor_->remove(id); }
-
   void close() {
-    reactor_->shutDown();
+    shutDown();
     self_.Reset();
   }
 
@@ -142,7 +135,7 @@ class Device final {
 
   bool link(Call& call, int32_t id, uint32_t registerCount, LinkTokens localTokens,
             LinkTokens remoteTokens, Bytes sending, Bytes receiving) {
-    Connection* connection = reactor_->find(id);
+    Connection* connection = find(id);
     const Layout layout = readLayout(call, registerCount);
     if (!call.good()) return false;
     if (connection == nullptr || connection->link || registerCount > registersMax) return false;
@@ -168,7 +161,7 @@ class Device final {
 
   /** Null if the connection has ended, or has no link yet. */
   Link* linkOf(int32_t id) noexcept {
-    Connection* connection = reactor_->find(id);
+    Connection* connection = find(id);
     return connection == nullptr ? nullptr : connection->link.get();
   }
 
@@ -196,17 +189,14 @@ class Device final {
     return pushed;
   }
 
-  void holdPayload() { reactor_->holdPayload(true); }
-  void releasePayload() { reactor_->holdPayload(false); }
-  uint32_t countUnsentPayload() { return reactor_->countUnsentPayload(); }
-  void flush() { reactor_->flush(); }
-  bool heartbeat() { return reactor_->heartbeat(); }
+  void holdPayload() { Reactor::holdPayload(true); }
+  void releasePayload() { Reactor::holdPayload(false); }
 
   // ── regions ──
 
   /** May be null. */
   const Region* localRegionOf(int32_t id, RegionToken token) noexcept {
-    const Connection* connection = reactor_->find(id);
+    const Connection* connection = find(id);
     return connection == nullptr ? nullptr : connection->findRegion(token.key);
   }
 
@@ -225,28 +215,28 @@ class Device final {
   }
 
   const char* read(int32_t id, RegionToken token, int64_t offset, int64_t bytes) {
-    Connection* connection = reactor_->find(id);
+    Connection* connection = find(id);
     if (connection == nullptr) return nameOf(Code::peerGone);
     const Code code = connection->read(token.key, offset, bytes);
     // No descriptor reports a read that is complete at once, so the loop must not go to sleep.
-    if (connection->hasReadResult()) reactor_->stayAwake();
+    if (connection->hasReadResult()) stayAwake();
     return nameOf(code);
   }
 
   // ── one-sided operations for conformance tests and benchmarks ──
 
   void fence(int32_t id) {
-    if (Connection* connection = reactor_->find(id)) connection->endpoint->fence();
+    if (Connection* connection = find(id)) connection->endpoint->fence();
   }
 
   const char* write(int32_t id, RegionToken token, int64_t offset, Bytes bytes) {
-    Connection* connection = reactor_->find(id);
+    Connection* connection = find(id);
     if (connection == nullptr) return nameOf(Code::peerGone);
     return nameOf(connection->endpoint->write(token.key, offset, bytes));
   }
 
   const char* publish(int32_t id, RegionToken token, int mark, int64_t value) {
-    Connection* connection = reactor_->find(id);
+    Connection* connection = find(id);
     if (connection == nullptr) return nameOf(Code::peerGone);
     return nameOf(connection->endpoint->publish(token.key, mark, value));
   }
@@ -260,14 +250,13 @@ class Device final {
   Napi::Value readMark(Call& call, int32_t id, RegionToken token, int mark) {
     const Region* region = localRegionOf(id, token);
     if (region == nullptr) return call.env().Undefined();
-    return Napi::Value::From(call.env(), reactor_->find(id)->endpoint->readMark(*region, mark));
+    return Napi::Value::From(call.env(), find(id)->endpoint->readMark(*region, mark));
   }
 
   /** Keeps the device from the garbage collector until it is closed. */
   Napi::Reference<Napi::Value> self_;
   Napi::Reference<Napi::Value> events_;
   Napi::Reference<Napi::Value> inbox_;
-  std::unique_ptr<Reactor> reactor_;
 };
 
 }  // namespace

@@ -67,7 +67,7 @@ void Reactor::onReadable() noexcept {
     return;
   }
   const int32_t id = *endpoint ? add(std::move(*endpoint)) : 0;
-  if (id != 0) burst_.add({id, Event::accepted, 0, 0, 0, {}, 0});
+  if (id != 0) burst_.add({id, Event::accepted});
 }
 
 int32_t Reactor::connect(const std::string& address) noexcept {
@@ -94,7 +94,7 @@ Result<bool> Reactor::adopt(int descriptor, std::span<const std::byte> received)
   if (!endpoint) return endpoint.failure();
   const int32_t id = add(std::move(*endpoint));
   if (id == 0) return Failure{Code::system, "the event loop cannot watch the socket"};
-  burst_.add({id, Event::accepted, 0, 0, 0, {}, 0});
+  burst_.add({id, Event::accepted});
   // The bytes that were read before make no descriptor readable: the next turn looks for them.
   find(id)->hasMessage = true;
   return true;
@@ -117,10 +117,8 @@ Connection* Reactor::find(int32_t id) noexcept {
 }
 
 void Reactor::remove(int32_t id) noexcept {
-  const auto found = connections_.find(id);
-  if (found == connections_.end()) return;
-  loop_->close(found->second->handle);
-  connections_.erase(found);
+  if (const Connection* connection = find(id)) loop_->close(connection->handle);
+  connections_.erase(id);
 }
 
 void Reactor::stayAwake() noexcept {
@@ -278,8 +276,7 @@ void Reactor::readConnections() noexcept {
   }
   for (auto& [id, connection] : connections_) {
     if (connection->disconnectReason == DisconnectReason::none || !burst_.hasRoom(0)) continue;
-    burst_.add(
-        {id, Event::disconnected, 0, 0, static_cast<int32_t>(connection->disconnectReason), {}, 0});
+    burst_.add({id, Event::disconnected, 0, 0, static_cast<int32_t>(connection->disconnectReason)});
     connection->isReported = true;
   }
 }

@@ -15,7 +15,7 @@
 
 namespace rdma {
 
-class Reactor final : EventLoopHandler, ReadableHandler {
+class Reactor : EventLoopHandler, ReadableHandler {
  public:
   /**
    * `onBurst` is called with the number of events. `pollTime`: how long the loop stays awake after
