@@ -23,10 +23,6 @@ class Mirror {
    */
   static constexpr size_t cellBytes = 64;
 
-  Mirror() noexcept = default;
-  Mirror(const Mirror&) = delete;
-  Mirror& operator=(const Mirror&) = delete;
-
   /** Allocates the copy, all zeroes. To be called once. Returns false if memory is short. */
   bool open(uint64_t bytes) noexcept;
   /** Returns false and changes nothing if the range is not inside the region. */

@@ -5,8 +5,8 @@
 #include <sys/mman.h>
 
 #include <cstddef>
+#include <memory>
 #include <span>
-#include <utility>
 
 #if __has_include(<sanitizer/asan_interface.h>)
 #include <sanitizer/asan_interface.h>
@@ -21,36 +21,32 @@ class Pages {
  public:
   Pages() noexcept = default;
   /** The result is false if memory is short. */
-  explicit Pages(size_t bytes) noexcept : bytes_(bytes) {
+  explicit Pages(size_t bytes) noexcept {
     constexpr int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
     void* memory = ::mmap(nullptr, bytes + marginBytes, PROT_READ | PROT_WRITE, flags, -1, 0);
     if (memory == MAP_FAILED) return;
     ::madvise(memory, bytes + marginBytes, MADV_DONTFORK);
-    memory_ = static_cast<std::byte*>(memory);
-    ASAN_POISON_MEMORY_REGION(memory_ + bytes, marginBytes);
-  }
-  Pages(Pages&& other) noexcept { *this = std::move(other); }
-  Pages& operator=(Pages&& other) noexcept {
-    std::swap(memory_, other.memory_);
-    std::swap(bytes_, other.bytes_);
-    return *this;
-  }
-  ~Pages() {
-    if (memory_ == nullptr) return;
-    ASAN_UNPOISON_MEMORY_REGION(memory_ + bytes_, marginBytes);
-    ::munmap(memory_, bytes_ + marginBytes);
+    memory_ = {static_cast<std::byte*>(memory), Unmap{bytes}};
+    ASAN_POISON_MEMORY_REGION(get() + bytes, marginBytes);
   }
 
   explicit operator bool() const noexcept { return memory_ != nullptr; }
-  std::byte* get() const noexcept { return memory_; }
-  std::span<std::byte> span() const noexcept { return {memory_, bytes_}; }
+  std::byte* get() const noexcept { return memory_.get(); }
+  std::span<std::byte> span() const noexcept { return {get(), memory_.get_deleter().bytes}; }
 
  private:
   /** Unused, so that AddressSanitizer detects an access past the end. */
   static constexpr size_t marginBytes = 4096;
 
-  std::byte* memory_ = nullptr;
-  size_t bytes_ = 0;
+  struct Unmap {
+    size_t bytes;
+    void operator()(std::byte* memory) const noexcept {
+      ASAN_UNPOISON_MEMORY_REGION(memory + bytes, marginBytes);
+      ::munmap(memory, bytes + marginBytes);
+    }
+  };
+
+  std::unique_ptr<std::byte, Unmap> memory_;
 };
 
 }  // namespace rdma

@@ -4,9 +4,6 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
-#include <unistd.h>
-
-#include <utility>
 
 namespace rdma::shm {
 
@@ -32,37 +29,26 @@ bool isSafe(int descriptor, size_t bytes) noexcept {
 
 }  // namespace
 
-Segment::Segment(Segment&& other) noexcept { *this = std::move(other); }
+void Segment::Unmap::operator()(std::byte* memory) const noexcept { ::munmap(memory, bytes); }
 
-Segment& Segment::operator=(Segment&& other) noexcept {
-  std::swap(descriptor_, other.descriptor_);
-  std::swap(memory_, other.memory_);
-  std::swap(bytes_, other.bytes_);
-  return *this;
-}
-
-Segment::~Segment() {
-  if (memory_ != nullptr) ::munmap(memory_, bytes_);
-}
-
-Result<Segment> Segment::map(int protection) noexcept {
-  void* memory = ::mmap(nullptr, bytes_, protection, MAP_SHARED, descriptor_.get(), 0);
+Result<Segment> Segment::map(Descriptor descriptor, size_t bytes, int protection) noexcept {
+  void* memory = ::mmap(nullptr, bytes, protection, MAP_SHARED, descriptor.get(), 0);
   if (memory == MAP_FAILED) return systemFailure("map shared memory");
-  memory_ = static_cast<std::byte*>(memory);
-  ::madvise(memory, bytes_, MADV_DONTFORK);
-  return std::move(*this);
+  ::madvise(memory, bytes, MADV_DONTFORK);
+  Segment segment;
+  segment.descriptor_ = std::move(descriptor);
+  segment.memory_ = {static_cast<std::byte*>(memory), Unmap{bytes}};
+  return segment;
 }
 
 Result<Segment> Segment::create(size_t bytes, Rights rights) noexcept {
-  Segment segment;
   int descriptor = ::memfd_create("verbatim", MFD_CLOEXEC | MFD_ALLOW_SEALING | noExecSeal);
   if (descriptor < 0) descriptor = ::memfd_create("verbatim", MFD_CLOEXEC | MFD_ALLOW_SEALING);
   if (descriptor < 0) return systemFailure("create shared memory");
-  segment.descriptor_ = Descriptor(descriptor);
-  segment.bytes_ = bytes;
+  Descriptor owned(descriptor);
   if (::ftruncate(descriptor, static_cast<off_t>(bytes)) != 0)
     return systemFailure("resize shared memory");
-  Result<Segment> mapped = segment.map(PROT_READ | PROT_WRITE);
+  Result<Segment> mapped = map(std::move(owned), bytes, PROT_READ | PROT_WRITE);
   if (!mapped) return mapped;
   // The local writable mapping exists already, and this seal prevents any other.
   const int seals = F_SEAL_SHRINK | F_SEAL_GROW | (rights == Rights::read ? sealFutureWrite : 0);
@@ -75,16 +61,15 @@ Result<Segment> Segment::adopt(Descriptor descriptor, size_t bytes, Rights right
   if (!isSafe(descriptor.get(), bytes)) {
     return Failure{Code::accessDenied, "the peer's memory is not sealed or has the wrong size"};
   }
-  Segment segment;
-  segment.descriptor_ = std::move(descriptor);
-  segment.bytes_ = bytes;
-  return segment.map(rights == Rights::write ? PROT_READ | PROT_WRITE : PROT_READ);
+  return map(std::move(descriptor), bytes,
+             rights == Rights::write ? PROT_READ | PROT_WRITE : PROT_READ);
 }
 
 void Segment::detach() noexcept {
   if (memory_ == nullptr) return;
   const int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED | MAP_NORESERVE;
-  if (::mmap(memory_, bytes_, PROT_READ | PROT_WRITE, flags, -1, 0) == MAP_FAILED) {
+  const size_t bytes = memory_.get_deleter().bytes;
+  if (::mmap(memory(), bytes, PROT_READ | PROT_WRITE, flags, -1, 0) == MAP_FAILED) {
     // The kernel has no memory for the new mapping. The peer could still access the old one: abort.
     ::abort();
   }

@@ -2,10 +2,6 @@
 // access never ends in SIGBUS, whatever the peer does.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
-
-#include "../../rdma/descriptor.h"
 #include "../../rdma/provider.h"
 
 namespace rdma::shm {
@@ -13,11 +9,6 @@ namespace rdma::shm {
 /** A mapping of such memory, created by this side or by the peer. */
 class Segment {
  public:
-  Segment() noexcept = default;
-  Segment(Segment&& other) noexcept;
-  Segment& operator=(Segment&& other) noexcept;
-  ~Segment();
-
   /** Creates zeroed memory, which the peer may map with `rights` and no more. */
   static Result<Segment> create(size_t bytes, Rights rights) noexcept;
   /** Maps memory that a peer sent. Fails unless it is sealed and has exactly this size. */
@@ -27,14 +18,18 @@ class Segment {
   void detach() noexcept;
 
   int descriptor() const noexcept { return descriptor_.get(); }
-  std::byte* memory() const noexcept { return memory_; }
+  std::byte* memory() const noexcept { return memory_.get(); }
 
  private:
-  Result<Segment> map(int protection) noexcept;
+  struct Unmap {
+    size_t bytes;
+    void operator()(std::byte* memory) const noexcept;
+  };
+
+  static Result<Segment> map(Descriptor descriptor, size_t bytes, int protection) noexcept;
 
   Descriptor descriptor_;
-  std::byte* memory_ = nullptr;
-  size_t bytes_ = 0;
+  std::unique_ptr<std::byte, Unmap> memory_;
 };
 
 }  // namespace rdma::shm

@@ -5,10 +5,6 @@
 #include "library.h"
 
 #ifdef VERBATIM_HAS_VERBS
-#include <cstddef>
-#include <span>
-#include <utility>
-
 #include "../../rdma/pages.h"
 
 namespace rdma::verbs {
@@ -35,14 +31,6 @@ class Registration {
                               int rights) noexcept {
     return {verbs, domain, memory, 0, rights};
   }
-  Registration(Registration&& other) noexcept { *this = std::move(other); }
-  Registration& operator=(Registration&& other) noexcept {
-    std::swap(verbs_, other.verbs_);
-    std::swap(region_, other.region_);
-    return *this;
-  }
-  /** After a failure the pages stay pinned, so the NIC reaches no memory that is used again. */
-  ~Registration() { checkRelease("registered memory", deregister()); }
 
   explicit operator bool() const noexcept { return region_ != nullptr; }
   /** A part of memory that was registered for local use, as a request names it. */
@@ -53,19 +41,27 @@ class Registration {
   uint32_t remoteKey() const noexcept { return region_->rkey; }
   /** Once it returns 0, the NIC does not access the memory any more. */
   [[nodiscard]] int deregister() noexcept {
-    return region_ == nullptr ? 0 : verbs_->ibv_dereg_mr(std::exchange(region_, nullptr));
+    if (region_ == nullptr) return 0;
+    return region_.get_deleter().verbs->ibv_dereg_mr(region_.release());
   }
 
  private:
+  /** After a failure the pages stay pinned, so the NIC reaches no memory that is used again. */
+  struct Deregister {
+    const Library* verbs;
+    void operator()(ibv_mr* region) const noexcept {
+      checkRelease("registered memory", verbs->ibv_dereg_mr(region));
+    }
+  };
+
   /** Always with local write access, which remote write access requires (ibv_reg_mr(3)). */
   Registration(const Library& verbs, ibv_pd* domain, std::span<std::byte> memory, uint64_t start,
                int remoteRights) noexcept
-      : verbs_(&verbs),
-        region_(verbs.ibv_reg_mr_iova(domain, memory.data(), memory.size(), start,
-                                      IBV_ACCESS_LOCAL_WRITE | remoteRights)) {}
+      : region_(verbs.ibv_reg_mr_iova(domain, memory.data(), memory.size(), start,
+                                      IBV_ACCESS_LOCAL_WRITE | remoteRights),
+                Deregister{&verbs}) {}
 
-  const Library* verbs_ = nullptr;
-  ibv_mr* region_ = nullptr;
+  std::unique_ptr<ibv_mr, Deregister> region_;
 };
 
 }  // namespace rdma::verbs
