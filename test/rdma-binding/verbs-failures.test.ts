@@ -10,7 +10,7 @@ function skipReason(): string | false {
   return !headers.every(existsSync) && 'libibverbs-dev or librdmacm-dev is not installed';
 }
 
-const ofVerbs = ['endpoint', 'queue-pair', 'connection-manager', 'local-regions', 'remote-regions'];
+const ofVerbs = ['endpoint', 'queue-pair', 'connection-manager', 'remote-regions'];
 const files = [
   ...ofVerbs.map((name) => `rdma-binding/native/providers/verbs/${name}.cc`),
   'rdma-binding/native/rdma/mirror.cc',

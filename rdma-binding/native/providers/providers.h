@@ -1,7 +1,32 @@
-// Each function opens a provider, or returns the reason why it is not available on this machine.
+// What the providers share. Each `open` returns its provider, or the reason why that is not available
+// on this machine.
 #pragma once
 
+#include <sys/socket.h>
+
 #include "../rdma/provider.h"
+
+namespace rdma {
+
+constexpr int backlog = 64;
+
+inline Result<Descriptor> openSocket(int family, int type) noexcept {
+  Descriptor socket(::socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (!socket) return systemFailure("open a socket");
+  return socket;
+}
+
+/** This and the next describe the call that just failed, by errno. */
+inline Failure connectFailure(const std::string& address) noexcept {
+  return {Code::peerGone, "no process listens at " + address + ": " + std::strerror(errno)};
+}
+
+inline Failure bindFailure(const std::string& address) noexcept {
+  if (errno == EADDRINUSE) return {Code::inUse, "address in use by another process: " + address};
+  return systemFailure("listen at " + address);
+}
+
+}  // namespace rdma
 
 namespace rdma::shm {
 /** Connects peers on one host. An address is the path of a Unix socket, of at most 107 bytes. */

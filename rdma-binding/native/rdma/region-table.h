@@ -48,6 +48,23 @@ class RegionTable {
     return nullptr;
   }
 
+  /** `Endpoint::publish`, for entries with a `mirror`. */
+  Code publish(uint64_t key, unsigned mark, uint64_t value) noexcept {
+    if (mark >= marksMax) return Code::badArgument;
+    Entry* entry = find(key, Rights::write);
+    if (entry == nullptr) return Code::accessDenied;
+    entry->mirror.publish(mark, value);
+    return Code::ok;
+  }
+
+  /** `Endpoint::readMark`, for entries with `memory` and `marks`. */
+  uint64_t readMark(const Region& region, unsigned mark) const noexcept {
+    for (const Entry& entry : all()) {
+      if (entry.memory.get() == region.memory && mark < marksMax) return entry.marks[mark];
+    }
+    return 0;
+  }
+
   /** In the order in which they were added. */
   std::span<Entry> all() noexcept { return {entries_.data(), count_}; }
   std::span<const Entry> all() const noexcept { return {entries_.data(), count_}; }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cerrno>
+#include <concepts>
 #include <cstdint>
 #include <cstring>
 #include <string>
@@ -10,7 +11,7 @@
 
 namespace rdma {
 
-/** JavaScript receives these as `RDMA_…` codes. */
+/** JavaScript receives these as the names of `nameOf`, which are in the same order. */
 enum class Code : uint8_t {
   ok,
   badArgument,   // rejected before anything was sent
@@ -24,27 +25,11 @@ enum class Code : uint8_t {
 };
 
 constexpr const char* nameOf(Code code) noexcept {
-  switch (code) {
-    case Code::ok:
-      return "RDMA_OK";
-    case Code::badArgument:
-      return "RDMA_BAD_ARGUMENT";
-    case Code::accessDenied:
-      return "RDMA_ACCESS_DENIED";
-    case Code::noSlot:
-      return "RDMA_NO_SLOT";
-    case Code::tooLong:
-      return "RDMA_TOO_LONG";
-    case Code::peerGone:
-      return "RDMA_PEER_GONE";
-    case Code::inUse:
-      return "RDMA_IN_USE";
-    case Code::nicRemoved:
-      return "RDMA_CARD_GONE";
-    case Code::system:
-      return "RDMA_SYSTEM";
-  }
-  return "RDMA_SYSTEM";
+  constexpr const char* names[] = {
+      "RDMA_OK",        "RDMA_BAD_ARGUMENT", "RDMA_ACCESS_DENIED", "RDMA_NO_SLOT", "RDMA_TOO_LONG",
+      "RDMA_PEER_GONE", "RDMA_IN_USE",       "RDMA_CARD_GONE",     "RDMA_SYSTEM"};
+  static_assert(std::size(names) == static_cast<size_t>(Code::system) + 1);
+  return names[static_cast<size_t>(code)];
 }
 
 struct Failure {
@@ -53,14 +38,14 @@ struct Failure {
 };
 
 /** Describes the system call that just failed, by errno. */
-inline Failure systemFailure(const char* action) noexcept {
-  return {Code::system, std::string("cannot ") + action + ": " + std::strerror(errno)};
+inline Failure systemFailure(const std::string& action) noexcept {
+  return {Code::system, "cannot " + action + ": " + std::strerror(errno)};
 }
 
 template <typename T>
 class [[nodiscard]] Result {
  public:
-  Result(T value) noexcept : state_(std::move(value)) {}
+  Result(std::convertible_to<T> auto value) noexcept : state_(T(std::move(value))) {}
   Result(Failure failure) noexcept : state_(std::move(failure)) {}
 
   explicit operator bool() const noexcept { return state_.index() == 0; }

@@ -1,6 +1,5 @@
 #include "endpoint.h"
 
-#include <sched.h>
 #include <sys/socket.h>
 
 #include <cstring>

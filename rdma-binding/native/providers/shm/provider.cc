@@ -1,5 +1,4 @@
 #include <fcntl.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -12,14 +11,6 @@
 namespace rdma::shm {
 
 namespace {
-
-constexpr int backlog = 64;
-
-Result<Descriptor> openSocket() noexcept {
-  const int value = ::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (value < 0) return systemFailure("open a socket");
-  return Descriptor(value);
-}
 
 /**
  * The name of a further channel's socket is longer than that in the settings. So a path that is
@@ -52,7 +43,7 @@ const sockaddr* asSockaddr(const sockaddr_un& address) noexcept {
 bool isStale(const sockaddr_un& address) noexcept {
   struct stat status;
   if (::lstat(address.sun_path, &status) != 0 || !S_ISSOCK(status.st_mode)) return false;
-  Result<Descriptor> probe = openSocket();
+  Result<Descriptor> probe = openSocket(AF_UNIX, SOCK_SEQPACKET);
   return probe && ::connect(probe->get(), asSockaddr(address), sizeof address) != 0 &&
          errno == ECONNREFUSED;
 }
@@ -78,9 +69,9 @@ class ShmListener final : public Listener {
 
   Result<std::unique_ptr<Endpoint>> accept() noexcept override {
     const int value = ::accept4(socket_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    if (value >= 0) return std::unique_ptr<Endpoint>(new ShmEndpoint(Descriptor(value)));
+    if (value >= 0) return std::make_unique<ShmEndpoint>(Descriptor(value));
     const bool none = errno == EAGAIN || errno == EINTR || errno == ECONNABORTED;
-    if (none) return std::unique_ptr<Endpoint>();
+    if (none) return nullptr;
     return systemFailure("accept a connection");
   }
 
@@ -96,12 +87,12 @@ class ShmProvider final : public Provider {
     Descriptor folder;
     Result<sockaddr_un> address = addressOf(path, folder);
     if (!address) return address.failure();
-    Result<Descriptor> socket = openSocket();
+    Result<Descriptor> socket = openSocket(AF_UNIX, SOCK_SEQPACKET);
     if (!socket) return socket.failure();
     if (::connect(socket->get(), asSockaddr(*address), sizeof *address) != 0) {
-      return Failure{Code::peerGone, "no process listens at " + path + ": " + std::strerror(errno)};
+      return connectFailure(path);
     }
-    return std::unique_ptr<Endpoint>(new ShmEndpoint(std::move(*socket)));
+    return std::make_unique<ShmEndpoint>(std::move(*socket));
   }
 
   Result<std::unique_ptr<Listener>> listen(const std::string& path) noexcept override {
@@ -110,7 +101,7 @@ class ShmProvider final : public Provider {
     Descriptor folder;
     Result<sockaddr_un> address = addressOf(path, folder);
     if (!address) return address.failure();
-    Result<Descriptor> socket = openSocket();
+    Result<Descriptor> socket = openSocket(AF_UNIX, SOCK_SEQPACKET);
     if (!socket) return socket.failure();
     int bound = ::bind(socket->get(), asSockaddr(*address), sizeof *address);
     if (bound != 0 && errno == EADDRINUSE) {
@@ -120,19 +111,19 @@ class ShmProvider final : public Provider {
       ::unlink(path.c_str());
       bound = ::bind(socket->get(), asSockaddr(*address), sizeof *address);
     }
-    if (bound != 0) return systemFailure(("listen at " + path).c_str());
+    if (bound != 0) return systemFailure("listen at " + path);
     // A process needs write permission to connect. Orderers of several users share a group.
     if (::chmod(path.c_str(), 0660) != 0)
       return systemFailure("set the permissions of the socket");
     if (::listen(socket->get(), backlog) != 0) return systemFailure("listen");
-    return std::unique_ptr<Listener>(new ShmListener(std::move(*socket), path, inodeOf(path)));
+    return std::make_unique<ShmListener>(std::move(*socket), path, inodeOf(path));
   }
 };
 
 }  // namespace
 
 Result<std::unique_ptr<Provider>> open() noexcept {
-  return std::unique_ptr<Provider>(new ShmProvider());
+  return std::make_unique<ShmProvider>();
 }
 
 }  // namespace rdma::shm

@@ -9,15 +9,14 @@ extern "C" {
 struct evp_cipher_st;
 struct engine_st;
 using Context = evp_cipher_ctx_st;
-__attribute__((weak)) Context* EVP_CIPHER_CTX_new();
-__attribute__((weak)) void EVP_CIPHER_CTX_free(Context*);
-__attribute__((weak)) const evp_cipher_st* EVP_aes_128_gcm();
-__attribute__((weak)) int EVP_CipherInit_ex(Context*, const evp_cipher_st*, engine_st*,
-                                            const void* key, const void* nonce, int seal);
-__attribute__((weak)) int EVP_CipherUpdate(Context*, void* out, int* written, const void* in,
-                                           int bytes);
-__attribute__((weak)) int EVP_CipherFinal_ex(Context*, void* out, int* written);
-__attribute__((weak)) int EVP_CIPHER_CTX_ctrl(Context*, int what, int bytes, void* data);
+[[gnu::weak]] Context* EVP_CIPHER_CTX_new();
+[[gnu::weak]] void EVP_CIPHER_CTX_free(Context*);
+[[gnu::weak]] const evp_cipher_st* EVP_aes_128_gcm();
+[[gnu::weak]] int EVP_CipherInit_ex(Context*, const evp_cipher_st*, engine_st*,
+                                    const void* key, const void* nonce, int seal);
+[[gnu::weak]] int EVP_CipherUpdate(Context*, void* out, int* written, const void* in, int bytes);
+[[gnu::weak]] int EVP_CipherFinal_ex(Context*, void* out, int* written);
+[[gnu::weak]] int EVP_CIPHER_CTX_ctrl(Context*, int what, int bytes, void* data);
 }
 
 namespace rdma::tcp {
@@ -31,10 +30,8 @@ constexpr int sameUse = -1;
 }  // namespace
 
 bool Cipher::available() noexcept {
-  return &EVP_CIPHER_CTX_new != nullptr && &EVP_CIPHER_CTX_free != nullptr &&
-         &EVP_aes_128_gcm != nullptr && &EVP_CipherInit_ex != nullptr &&
-         &EVP_CipherUpdate != nullptr && &EVP_CipherFinal_ex != nullptr &&
-         &EVP_CIPHER_CTX_ctrl != nullptr;
+  return EVP_CIPHER_CTX_new && EVP_CIPHER_CTX_free && EVP_aes_128_gcm && EVP_CipherInit_ex &&
+         EVP_CipherUpdate && EVP_CipherFinal_ex && EVP_CIPHER_CTX_ctrl;
 }
 
 Cipher::Cipher(std::span<const std::byte, 32> key, Use use) noexcept

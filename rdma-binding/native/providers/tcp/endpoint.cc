@@ -124,13 +124,6 @@ void TcpEndpoint::fence() noexcept {
   for (LocalRegion& region : localRegions_.all()) region.marks = {};
 }
 
-uint64_t TcpEndpoint::readMark(const Region& region, unsigned mark) const noexcept {
-  for (const LocalRegion& local : localRegions_.all()) {
-    if (local.memory.get() == region.memory && mark < marksMax) return local.marks[mark];
-  }
-  return 0;
-}
-
 // ── remote regions ──
 
 Code TcpEndpoint::send(std::span<const std::byte> message) noexcept {
@@ -148,14 +141,6 @@ Code TcpEndpoint::write(uint64_t key, uint64_t offset, std::span<const std::byte
   if (bytes.empty()) return Code::badArgument;
   RemoteRegion* region = remoteRegions_.find(key, Rights::write);
   return region != nullptr && region->mirror.write(offset, bytes) ? Code::ok : Code::accessDenied;
-}
-
-Code TcpEndpoint::publish(uint64_t key, unsigned mark, uint64_t value) noexcept {
-  if (mark >= marksMax) return Code::badArgument;
-  RemoteRegion* region = remoteRegions_.find(key, Rights::write);
-  if (region == nullptr) return Code::accessDenied;
-  region->mirror.publish(mark, value);
-  return Code::ok;
 }
 
 Code TcpEndpoint::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {

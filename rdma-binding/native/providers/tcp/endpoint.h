@@ -29,8 +29,12 @@ class TcpEndpoint final : public Endpoint {
   Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept override;
   Code read(uint64_t key, uint64_t offset, size_t bytes) noexcept override;
   std::span<const std::byte> readResult() const noexcept override;
-  Code publish(uint64_t key, unsigned mark, uint64_t value) noexcept override;
-  uint64_t readMark(const Region& region, unsigned mark) const noexcept override;
+  Code publish(uint64_t key, unsigned mark, uint64_t value) noexcept override {
+    return remoteRegions_.publish(key, mark, value);
+  }
+  uint64_t readMark(const Region& region, unsigned mark) const noexcept override {
+    return localRegions_.readMark(region, mark);
+  }
   /** Does nothing: regions change only in `receive`, so no wake-up can be lost. */
   void setSleeping(bool) noexcept override {}
   bool wake() noexcept override;

@@ -9,15 +9,6 @@ namespace rdma::tcp {
 
 namespace {
 
-constexpr int backlog = 64;
-
-Result<Descriptor> openSocket(const Address& address) noexcept {
-  const int kind = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
-  const int value = ::socket(address.storage.ss_family, kind, 0);
-  if (value < 0) return systemFailure("open a socket");
-  return Descriptor(value);
-}
-
 void set(const Descriptor& socket, int level, int option, int value) noexcept {
   ::setsockopt(socket.get(), level, option, &value, sizeof value);
 }
@@ -35,10 +26,10 @@ class TcpListener final : public Listener {
 
   Result<std::unique_ptr<Endpoint>> accept() noexcept override {
     const int value = ::accept4(socket_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    if (value >= 0) return std::unique_ptr<Endpoint>(endpointOver(Descriptor(value), true));
+    if (value >= 0) return endpointOver(Descriptor(value), true);
     const bool isShort = errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM;
     if (isShort) return systemFailure("accept a connection");
-    return std::unique_ptr<Endpoint>();  // the peer or its network has failed meanwhile
+    return nullptr;  // the peer or its network has failed meanwhile
   }
 
  private:
@@ -50,13 +41,11 @@ class TcpProvider final : public Provider {
   Result<std::unique_ptr<Endpoint>> connect(const std::string& text) noexcept override {
     Result<Address> address = resolver_.tryResolve(text);
     if (!address) return address.failure();
-    Result<Descriptor> socket = openSocket(*address);
+    Result<Descriptor> socket = openSocket(address->storage.ss_family, SOCK_STREAM);
     if (!socket) return socket.failure();
     const bool connected = ::connect(socket->get(), address->get(), address->bytes) == 0;
-    if (!connected && errno != EINPROGRESS) {
-      return Failure{Code::peerGone, "no process listens at " + text + ": " + std::strerror(errno)};
-    }
-    return std::unique_ptr<Endpoint>(endpointOver(std::move(*socket), connected));
+    if (!connected && errno != EINPROGRESS) return connectFailure(text);
+    return endpointOver(std::move(*socket), connected);
   }
 
   Result<std::unique_ptr<Endpoint>> adopt(
@@ -65,23 +54,18 @@ class TcpProvider final : public Provider {
     if (!endpoint->addReceived(received)) {
       return Failure{Code::tooLong, "more bytes were read than an unauthenticated peer may send"};
     }
-    return std::unique_ptr<Endpoint>(std::move(endpoint));
+    return endpoint;
   }
 
   Result<std::unique_ptr<Listener>> listen(const std::string& text) noexcept override {
     Result<Address> address = resolve(text);
     if (!address) return address.failure();
-    Result<Descriptor> socket = openSocket(*address);
+    Result<Descriptor> socket = openSocket(address->storage.ss_family, SOCK_STREAM);
     if (!socket) return socket.failure();
     set(*socket, SOL_SOCKET, SO_REUSEADDR, 1);  // despite connections in TIME_WAIT
-    if (::bind(socket->get(), address->get(), address->bytes) != 0) {
-      if (errno == EADDRINUSE) {
-        return Failure{Code::inUse, "address in use by another process: " + text};
-      }
-      return systemFailure(("listen at " + text).c_str());
-    }
+    if (::bind(socket->get(), address->get(), address->bytes) != 0) return bindFailure(text);
     if (::listen(socket->get(), backlog) != 0) return systemFailure("listen");
-    return std::unique_ptr<Listener>(new TcpListener(std::move(*socket)));
+    return std::make_unique<TcpListener>(std::move(*socket));
   }
 
  private:
@@ -91,7 +75,7 @@ class TcpProvider final : public Provider {
 }  // namespace
 
 Result<std::unique_ptr<Provider>> open() noexcept {
-  if (Cipher::available()) return std::unique_ptr<Provider>(new TcpProvider());
+  if (Cipher::available()) return std::make_unique<TcpProvider>();
   return Failure{Code::system, "this runtime does not export OpenSSL's AES-GCM"};
 }
 

@@ -5,6 +5,7 @@
 #include <sys/epoll.h>
 
 #include <algorithm>
+#include <cstdlib>
 
 namespace rdma::verbs {
 
@@ -44,24 +45,24 @@ rdma_conn_param connectionParameters() noexcept {
 // ── connecting ──
 
 VerbsEndpoint::VerbsEndpoint(const Library& verbs, ConnectionManager manager) noexcept
-    : verbs_(verbs), manager_(std::move(manager)), remoteRegions_(verbs) {}
+    : verbs_(verbs),
+      manager_(std::move(manager)),
+      queuePair_(verbs),
+      remoteRegions_(verbs, queuePair_) {}
 
 /**
  * The queue pair ends before the regions do. Otherwise the NIC would answer the peer's writes under
  * way with an access error, and fail its own.
  */
-VerbsEndpoint::~VerbsEndpoint() {
-  if (queuePair_) queuePair_->close();
-}
+VerbsEndpoint::~VerbsEndpoint() { queuePair_.close(); }
 
 Result<bool> VerbsEndpoint::open(NicSettings settings) noexcept {
   const Result<bool> configured = manager_.configure(settings);
   if (!configured) return configured.failure();
-  Result<std::unique_ptr<QueuePair>> queuePair = QueuePair::open(verbs_, manager_.id());
-  if (!queuePair) return queuePair.failure();
-  queuePair_ = std::move(*queuePair);
+  const Result<bool> opened = queuePair_.open(manager_.id());
+  if (!opened) return opened.failure();
   events_ = Descriptor(::epoll_create1(EPOLL_CLOEXEC));
-  for (const int descriptor : {queuePair_->descriptor(), manager_.descriptor()}) {
+  for (const int descriptor : {queuePair_.descriptor(), manager_.descriptor()}) {
     epoll_event event{};
     event.events = EPOLLIN;
     if (::epoll_ctl(events_.get(), EPOLL_CTL_ADD, descriptor, &event) != 0) {
@@ -87,7 +88,7 @@ Result<std::unique_ptr<Endpoint>> VerbsEndpoint::connect(const Library& verbs, N
   if (verbs.rdma_resolve_addr(id, nullptr, address.get(), resolveMsMax) != 0) {
     return systemFailure("resolve the peer's address");
   }
-  return std::unique_ptr<Endpoint>(std::move(endpoint));
+  return endpoint;
 }
 
 Result<std::unique_ptr<Endpoint>> VerbsEndpoint::accept(const Library& verbs, NicSettings settings,
@@ -99,7 +100,7 @@ Result<std::unique_ptr<Endpoint>> VerbsEndpoint::accept(const Library& verbs, Ni
   if (!opened) return opened.failure();
   rdma_conn_param accepted = connectionParameters();
   if (verbs.rdma_accept(incoming, &accepted) != 0) return systemFailure("accept a connection");
-  return std::unique_ptr<Endpoint>(std::move(endpoint));
+  return endpoint;
 }
 
 Arrival::Kind VerbsEndpoint::handleConnectionEvent() noexcept {
@@ -108,7 +109,7 @@ Arrival::Kind VerbsEndpoint::handleConnectionEvent() noexcept {
   rdma_cm_id* id = manager_.id();
   rdma_conn_param proposed = connectionParameters();
   const auto fail = [&](std::string why) {
-    queuePair_->fail(std::move(why));
+    queuePair_.fail(std::move(why));
     return Arrival::disconnected;
   };
   switch (event.type) {
@@ -133,13 +134,13 @@ Arrival::Kind VerbsEndpoint::handleConnectionEvent() noexcept {
 // ── receiving ──
 
 Arrival VerbsEndpoint::receive(std::span<std::byte> into) noexcept {
-  queuePair_->acknowledgeEvents();
+  queuePair_.acknowledgeEvents();
   Arrival arrival{processFrames()};
   if (arrival.kind == Arrival::message) {
-    const std::span<const std::byte> body = queuePair_->body();
+    const std::span<const std::byte> body = queuePair_.body();
     std::ranges::copy(body, into.begin());
     arrival.bytes = body.size();
-    queuePair_->release();
+    queuePair_.release();
   }
   sendPending();
   // Frames that arrived before a disconnect are handled before it.
@@ -155,7 +156,7 @@ bool VerbsEndpoint::poll() noexcept {
 /** Carries out frames, up to the next message. */
 Arrival::Kind VerbsEndpoint::processFrames() noexcept {
   for (Arrival::Kind result = Arrival::nothing;;) {
-    switch (queuePair_->next()) {
+    switch (queuePair_.next()) {
       case QueuePair::Next::nothing:
         return result;
       case QueuePair::Next::disconnected:
@@ -163,13 +164,13 @@ Arrival::Kind VerbsEndpoint::processFrames() noexcept {
       case QueuePair::Next::violation:
         return Arrival::violation;
       case QueuePair::Next::frame:
-        if (queuePair_->kind() == Frame::message && !queuePair_->body().empty())
+        if (queuePair_.kind() == Frame::message && !queuePair_.body().empty())
           return Arrival::message;
-        if (!handleFrame(queuePair_->kind(), queuePair_->body())) return Arrival::violation;
+        if (!handleFrame(queuePair_.kind(), queuePair_.body())) return Arrival::violation;
         // Wake-ups without data count against a peer. On a fast NIC, one that only receives returns
         // slots more often than such wake-ups are tolerated.
-        if (!queuePair_->isDueCredit()) result = Arrival::woken;
-        queuePair_->release();
+        if (!queuePair_.isDueCredit()) result = Arrival::woken;
+        queuePair_.release();
     }
   }
 }
@@ -183,35 +184,62 @@ bool VerbsEndpoint::handleFrame(uint64_t kind, std::span<const std::byte> body) 
     case Frame::region:
       // Before the first local grant the peer is not authenticated.
       return !localRegions_.isEmpty() && readValue(body, offer) && remoteRegions_.add(offer);
-    case Frame::marks:
-      return readValue(body, marks) && localRegions_.set(marks);
+    case Frame::marks: {
+      if (isFenced_ || !readValue(body, marks)) return false;
+      LocalRegion* region = localRegions_.find(marks.key, Rights::write);
+      if (region != nullptr) region->marks = marks.marks;
+      return region != nullptr;
+    }
     default:
       return false;
   }
 }
 
+// ── local regions ──
+
 Result<Region> VerbsEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
-  Result<Region> region = localRegions_.open(verbs_, queuePair_->domain(), bytes, rights);
-  if (!region) return region;
-  add(Frame::region, asBytes(localRegions_.offer()));
-  return region;
+  Result<RegionToken> made = localRegions_.makeToken(bytes, rights);
+  if (!made) return made.failure();
+  const RegionToken& token = *made;
+  Pages memory(bytes);
+  if (!memory) return systemFailure("map memory for a region");
+  const int remote = rights == Rights::write ? IBV_ACCESS_REMOTE_WRITE : IBV_ACCESS_REMOTE_READ;
+  Registration registration =
+      Registration::forPeer(verbs_, queuePair_.domain(), memory.span(), remote);
+  if (!registration) {
+    return systemFailure("register memory (the limit on locked memory may be too low)");
+  }
+  LocalRegion& region = localRegions_.add(token);
+  region.memory = std::move(memory);
+  region.registration = std::move(registration);
+  add(Frame::region, asBytes(RegionBody{token, region.registration.remoteKey()}));
+  return Region{token, region.memory.get()};
+}
+
+void VerbsEndpoint::fence() noexcept {
+  isFenced_ = true;
+  for (LocalRegion& region : localRegions_.all()) {
+    // The NIC could still write to this memory: abort.
+    if (region.registration.deregister() != 0) ::abort();
+    region.marks = {};
+  }
 }
 
 // ── sending ──
 
 Code VerbsEndpoint::write(uint64_t key, uint64_t offset,
                           std::span<const std::byte> bytes) noexcept {
-  const Code code = remoteRegions_.write(queuePair_->domain(), key, offset, bytes);
+  const Code code = remoteRegions_.write(key, offset, bytes);
   // Without memory for the mirror the bytes are lost. The peer would take a mark for them as a lie.
-  if (code == Code::system) queuePair_->fail(lackOfMemory);
+  if (code == Code::system) queuePair_.fail(lackOfMemory);
   return code;
 }
 
 Code VerbsEndpoint::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {
-  const Code code = remoteRegions_.read(*queuePair_, key, offset, bytes);
+  const Code code = remoteRegions_.read(key, offset, bytes);
   if (code != Code::system) return code;
   // A lack of memory here is no fault of the peer, so the read ends as one does with its connection.
-  queuePair_->fail(lackOfMemory);
+  queuePair_.fail(lackOfMemory);
   return Code::ok;
 }
 
@@ -242,20 +270,20 @@ void VerbsEndpoint::flush() noexcept {
 }
 
 void VerbsEndpoint::sendPending() noexcept {
-  queuePair_->repostReceives();
-  while (isConnected_ && queuePair_->hasRoom() && sendNext()) {
+  queuePair_.repostReceives();
+  while (isConnected_ && queuePair_.hasRoom() && sendNext()) {
   }
 }
 
 /** Returns false if nothing waits to be sent. */
 bool VerbsEndpoint::sendNext() noexcept {
-  if (remoteRegions_.sendNext(*queuePair_, wakesPeer_)) return true;
+  if (remoteRegions_.sendNext(wakesPeer_)) return true;
   if (!outbox_.empty()) {
     const auto& [kind, body] = outbox_.front();
-    queuePair_->send(kind, body, true);
+    queuePair_.send(kind, body, true);
     outbox_.pop_front();
-  } else if ((wakesPeer_ && queuePair_->hasSilentFrames()) || queuePair_->owesCredit()) {
-    queuePair_->send(Frame::credit, {}, true);
+  } else if ((wakesPeer_ && queuePair_.hasSilentFrames()) || queuePair_.owesCredit()) {
+    queuePair_.send(Frame::credit, {}, true);
   } else {
     wakesPeer_ = false;
     return false;

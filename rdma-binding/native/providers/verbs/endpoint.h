@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "../../rdma/address-resolver.h"
-#include "../../rdma/descriptor.h"
 #include "connection-manager.h"
 #include "remote-regions.h"
 
@@ -25,14 +24,14 @@ class VerbsEndpoint final : public Endpoint {
 
   int descriptor() const noexcept override { return events_.get(); }
   Arrival receive(std::span<std::byte> into) noexcept override;
-  std::string whyEnded() const noexcept override { return queuePair_->whyEnded(); }
+  std::string whyEnded() const noexcept override { return queuePair_.whyEnded(); }
   Code send(std::span<const std::byte> message) noexcept override;
   Result<Region> grant(uint64_t bytes, Rights rights) noexcept override;
-  void fence() noexcept override { localRegions_.fence(); }
+  void fence() noexcept override;
   Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept override;
   Code read(uint64_t key, uint64_t offset, size_t bytes) noexcept override;
   std::span<const std::byte> readResult() const noexcept override {
-    return remoteRegions_.readResult(*queuePair_);
+    return remoteRegions_.readResult();
   }
   Code publish(uint64_t key, unsigned mark, uint64_t value) noexcept override {
     return remoteRegions_.publish(key, mark, value);
@@ -42,12 +41,20 @@ class VerbsEndpoint final : public Endpoint {
   }
   /** Does nothing: an urgent frame makes the descriptor readable. */
   void setSleeping(bool) noexcept override {}
-  void setPolling(bool isPolling) noexcept override { queuePair_->setPolled(isPolling); }
+  void setPolling(bool isPolling) noexcept override { queuePair_.setPolled(isPolling); }
   bool poll() noexcept override;
   bool wake() noexcept override;
   void flush() noexcept override;
 
  private:
+  /** Local memory that the peer may access through the NIC. */
+  struct LocalRegion {
+    RegionToken token;
+    Pages memory;
+    Registration registration;  // destroyed first
+    Marks marks{};
+  };
+
   VerbsEndpoint(const Library& verbs, ConnectionManager manager) noexcept;
   Result<bool> open(NicSettings settings) noexcept;
 
@@ -60,10 +67,11 @@ class VerbsEndpoint final : public Endpoint {
 
   const Library& verbs_;
   ConnectionManager manager_;  // destroyed last
-  std::unique_ptr<QueuePair> queuePair_;
+  QueuePair queuePair_;
   Descriptor events_;
   bool isConnected_ = false;
-  LocalRegions localRegions_;
+  RegionTable<LocalRegion> localRegions_;
+  bool isFenced_ = false;
   RemoteRegions remoteRegions_;
   struct OutgoingFrame {
     Frame::Kind kind;

@@ -40,15 +40,15 @@ ibv_context* openNic(const Library& verbs, const std::string& name) noexcept {
 }  // namespace
 
 Result<NicReport> probe(const std::string& name) noexcept {
-  const Result<Library> library = Library::load();
+  Result<Library> library = Library::load();
   if (!library) return library.failure();
-  const Library& verbs = *library.operator->();
+  const Library& verbs = *library;
   OpenNic nic{verbs, openNic(verbs, name)};
-  if (nic.context == nullptr) return systemFailure(("open " + name).c_str());
+  if (nic.context == nullptr) return systemFailure("open " + name);
   ibv_device_attr attributes;
   nic.domain = verbs.ibv_alloc_pd(nic.context);
   if (nic.domain == nullptr || verbs.ibv_query_device(nic.context, &attributes) != 0) {
-    return systemFailure(("query " + name).c_str());
+    return systemFailure("query " + name);
   }
   NicReport report{static_cast<uint64_t>(attributes.max_qp),
                    static_cast<uint64_t>(attributes.max_mr),
@@ -62,7 +62,7 @@ Result<NicReport> probe(const std::string& name) noexcept {
     const Registration registration =
         Registration::forPeer(verbs, nic.domain, memory.span(), IBV_ACCESS_REMOTE_WRITE);
     if (!registration) {
-      return systemFailure(("register " + std::to_string(sizes[i] >> 10) + " KiB").c_str());
+      return systemFailure("register " + std::to_string(sizes[i] >> 10) + " KiB");
     }
     const std::chrono::duration<double, std::micro> took = Clock::now() - begin;
     report.registrationCosts[i] = {sizes[i], took.count()};

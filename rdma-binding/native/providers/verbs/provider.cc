@@ -8,8 +8,6 @@ namespace rdma::verbs {
 
 namespace {
 
-constexpr int backlog = 64;
-
 class VerbsListener final : public Listener {
  public:
   VerbsListener(const Library& verbs, NicSettings settings, ConnectionManager manager) noexcept
@@ -19,12 +17,12 @@ class VerbsListener final : public Listener {
 
   Result<std::unique_ptr<Endpoint>> accept() noexcept override {
     ConnectionManager::Event event;
-    if (!manager_.next(event)) return std::unique_ptr<Endpoint>();
+    if (!manager_.next(event)) return nullptr;
     // After a bond has moved the address to another port, only a new listener gets its requests.
     if (event.type == RDMA_CM_EVENT_DEVICE_REMOVAL || event.type == RDMA_CM_EVENT_ADDR_CHANGE) {
       return Failure{Code::nicRemoved, "the NIC of the listener was removed, or lost its address"};
     }
-    if (event.type != RDMA_CM_EVENT_CONNECT_REQUEST) return std::unique_ptr<Endpoint>();
+    if (event.type != RDMA_CM_EVENT_CONNECT_REQUEST) return nullptr;
     Result<std::unique_ptr<Endpoint>> endpoint = VerbsEndpoint::accept(verbs_, settings_, event.id);
     // The peer may have given up already, and the next one may succeed.
     if (!endpoint) return Failure{Code::peerGone, endpoint.failure().message};
@@ -55,17 +53,14 @@ class VerbsProvider final : public Provider {
     if (!manager) return manager.failure();
     if (verbs_.rdma_bind_addr(manager->id(), address->get()) != 0 ||
         verbs_.rdma_listen(manager->id(), backlog) != 0) {
-      if (errno == EADDRINUSE) {
-        return Failure{Code::inUse, "address in use by another process: " + text};
-      }
-      return systemFailure(("listen at " + text).c_str());
+      return bindFailure(text);
     }
     if (manager->id()->verbs == nullptr) {
       return Failure{Code::badArgument, text + " is not an address of an RDMA device"};
     }
     const Result<bool> configured = manager->configure(settings_);
     if (!configured) return configured.failure();
-    return std::unique_ptr<Listener>(new VerbsListener(verbs_, settings_, std::move(*manager)));
+    return std::make_unique<VerbsListener>(verbs_, settings_, std::move(*manager));
   }
 
  private:
@@ -88,11 +83,11 @@ std::string whyNoNic(const Library& verbs) noexcept {
 }  // namespace
 
 Result<std::unique_ptr<Provider>> open(NicSettings settings) noexcept {
-  const Result<Library> verbs = Library::load();
+  Result<Library> verbs = Library::load();
   if (!verbs) return verbs.failure();
-  const std::string reason = whyNoNic(*verbs.operator->());
+  const std::string reason = whyNoNic(*verbs);
   if (!reason.empty()) return Failure{Code::system, reason};
-  return std::unique_ptr<Provider>(new VerbsProvider(*verbs.operator->(), settings));
+  return std::make_unique<VerbsProvider>(*verbs, settings);
 }
 
 }  // namespace rdma::verbs

@@ -29,14 +29,7 @@ bool isFrame(const ibv_wc& completion) noexcept {
 
 }  // namespace
 
-Result<std::unique_ptr<QueuePair>> QueuePair::open(const Library& verbs, rdma_cm_id* id) noexcept {
-  std::unique_ptr<QueuePair> queuePair(new QueuePair(verbs));
-  const Result<bool> prepared = queuePair->prepare(id);
-  if (!prepared) return prepared.failure();
-  return queuePair;
-}
-
-Result<bool> QueuePair::prepare(rdma_cm_id* id) noexcept {
+Result<bool> QueuePair::open(rdma_cm_id* id) noexcept {
   domain_ = verbs_.ibv_alloc_pd(id->verbs);
   if (domain_ == nullptr) return creationFailure("protection domain");
   channel_ = verbs_.ibv_create_comp_channel(id->verbs);

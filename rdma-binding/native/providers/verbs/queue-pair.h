@@ -3,8 +3,6 @@
 // free slot at the peer: a stopped process causes no error at its peers.
 #pragma once
 
-#include <memory>
-
 #include "frames.h"
 #include "registered-memory.h"
 
@@ -14,11 +12,11 @@ namespace rdma::verbs {
 
 class QueuePair {
  public:
-  /** `id` must be bound to a device. */
-  static Result<std::unique_ptr<QueuePair>> open(const Library& verbs, rdma_cm_id* id) noexcept;
-  QueuePair(const QueuePair&) = delete;
-  QueuePair& operator=(const QueuePair&) = delete;
+  explicit QueuePair(const Library& verbs) noexcept : verbs_(verbs) {}
   ~QueuePair();
+
+  /** To be called once, before all else but `close`. `id` must be bound to a device. */
+  Result<bool> open(rdma_cm_id* id) noexcept;
 
   /**
    * Destroys the queue pair, and keeps the domain for the memory that is still registered. Only the
@@ -87,8 +85,6 @@ class QueuePair {
   static constexpr uint64_t slots = 32;     // receive buffers, on each side
   static constexpr uint64_t requests = 32;  // of this side that may be in progress
 
-  explicit QueuePair(const Library& verbs) noexcept : verbs_(verbs) {}
-  Result<bool> prepare(rdma_cm_id* id) noexcept;
   /**
    * Requests an event for the next urgent frame, or for any completion while a local request is
    * awaited. Ends the connection if the NIC refuses.

@@ -23,43 +23,33 @@ bool RemoteRegions::add(const RegionBody& offer) noexcept {
 }
 
 /** Creates the mirror at the first write: regions that are never written cost no memory. */
-bool RemoteRegions::openMirror(ibv_pd* domain, Entry& entry) noexcept {
+bool RemoteRegions::openMirror(Entry& entry) noexcept {
   if (entry.registration) return true;
   if (!entry.mirror.open(entry.token.bytes)) return false;
-  entry.registration = Registration::forLocalUse(verbs_, domain, entry.mirror.memory());
+  entry.registration = Registration::forLocalUse(verbs_, queuePair_.domain(), entry.mirror.memory());
   return static_cast<bool>(entry.registration);
 }
 
-Code RemoteRegions::write(ibv_pd* domain, uint64_t key, uint64_t offset,
+Code RemoteRegions::write(uint64_t key, uint64_t offset,
                           std::span<const std::byte> bytes) noexcept {
   if (bytes.empty()) return Code::badArgument;
   Entry* region = entries_.find(key, Rights::write, offset, bytes.size());
   if (region == nullptr) return Code::accessDenied;
-  return openMirror(domain, *region) && region->mirror.write(offset, bytes) ? Code::ok
-                                                                            : Code::system;
+  return openMirror(*region) && region->mirror.write(offset, bytes) ? Code::ok : Code::system;
 }
 
-Code RemoteRegions::publish(uint64_t key, unsigned mark, uint64_t value) noexcept {
-  if (mark >= marksMax) return Code::badArgument;
-  Entry* region = entries_.find(key, Rights::write);
-  if (region == nullptr) return Code::accessDenied;
-  region->mirror.publish(mark, value);
-  return Code::ok;
-}
-
-Code RemoteRegions::read(const QueuePair& queuePair, uint64_t key, uint64_t offset,
-                         size_t bytes) noexcept {
+Code RemoteRegions::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {
   if (bytes == 0 || bytes > readBytesMax) return Code::badArgument;
   const Entry* region = entries_.find(key, Rights::read, offset, bytes);
   if (region == nullptr) return Code::accessDenied;
-  if (isReading(queuePair)) return Code::noSlot;
+  if (isReading()) return Code::noSlot;
   if (!readBuffer_ || readBuffer_.span().size() < bytes) {
     // No larger than the region: with many peers, this pinned memory adds up.
     readRegistration_ = {};
     readBytes_ = 0;
     readBuffer_ = Pages(std::min<uint64_t>(readBytesMax, region->token.bytes));
     if (!readBuffer_) return Code::system;
-    readRegistration_ = Registration::forLocalUse(verbs_, queuePair.domain(), readBuffer_.span());
+    readRegistration_ = Registration::forLocalUse(verbs_, queuePair_.domain(), readBuffer_.span());
   }
   if (!readRegistration_) return Code::system;
   pendingRead_ = {region->rkey, offset, bytes};
@@ -67,23 +57,23 @@ Code RemoteRegions::read(const QueuePair& queuePair, uint64_t key, uint64_t offs
   return Code::ok;
 }
 
-std::span<const std::byte> RemoteRegions::readResult(const QueuePair& queuePair) const noexcept {
-  return readBuffer_.span().first(isReading(queuePair) ? 0 : readBytes_);
+std::span<const std::byte> RemoteRegions::readResult() const noexcept {
+  return readBuffer_.span().first(isReading() ? 0 : readBytes_);
 }
 
-bool RemoteRegions::sendNext(QueuePair& queuePair, bool urgent) noexcept {
+bool RemoteRegions::sendNext(bool urgent) noexcept {
   if (pendingRead_.bytes > 0) {
     const auto [rkey, offset, bytes] = std::exchange(pendingRead_, {});
-    queuePair.read(readRegistration_, offset, bytes, rkey);
+    queuePair_.read(readRegistration_, offset, bytes, rkey);
     return true;
   }
   for (Entry& region : entries_.all()) {
     const Mirror::Piece piece = region.mirror.next(writeBytesMax);
     if (piece.kind == Mirror::Piece::nothing) continue;
     if (piece.kind == Mirror::Piece::marks) {
-      queuePair.send(Frame::marks, asBytes(MarksBody{region.token.key, piece.values}), urgent);
+      queuePair_.send(Frame::marks, asBytes(MarksBody{region.token.key, piece.values}), urgent);
     } else {
-      queuePair.write(region.registration, piece.offset, piece.length, region.rkey);
+      queuePair_.write(region.registration, piece.offset, piece.length, region.rkey);
     }
     return true;
   }

@@ -2,7 +2,7 @@
 // them.
 #pragma once
 
-#include "local-regions.h"
+#include "../../rdma/region-table.h"
 #include "queue-pair.h"
 
 #ifdef VERBATIM_HAS_VERBS
@@ -11,19 +11,21 @@ namespace rdma::verbs {
 
 class RemoteRegions {
  public:
-  explicit RemoteRegions(const Library& verbs) noexcept : verbs_(verbs) {}
+  RemoteRegions(const Library& verbs, QueuePair& queuePair) noexcept
+      : verbs_(verbs), queuePair_(queuePair) {}
 
   /** Returns false if the offer is invalid. */
   bool add(const RegionBody& offer) noexcept;
 
-  Code write(ibv_pd* domain, uint64_t key, uint64_t offset,
-             std::span<const std::byte> bytes) noexcept;
-  Code publish(uint64_t key, unsigned mark, uint64_t value) noexcept;
-  Code read(const QueuePair& queuePair, uint64_t key, uint64_t offset, size_t bytes) noexcept;
-  std::span<const std::byte> readResult(const QueuePair& queuePair) const noexcept;
+  Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept;
+  Code publish(uint64_t key, unsigned mark, uint64_t value) noexcept {
+    return entries_.publish(key, mark, value);
+  }
+  Code read(uint64_t key, uint64_t offset, size_t bytes) noexcept;
+  std::span<const std::byte> readResult() const noexcept;
 
   /** Posts the next read or write that waits. Returns false if there is none. */
-  bool sendNext(QueuePair& queuePair, bool urgent) noexcept;
+  bool sendNext(bool urgent) noexcept;
 
  private:
   struct Entry {
@@ -38,13 +40,12 @@ class RemoteRegions {
     size_t bytes;
   };
 
-  bool openMirror(ibv_pd* domain, Entry& entry) noexcept;
+  bool openMirror(Entry& entry) noexcept;
   /** True until the last read is complete. */
-  bool isReading(const QueuePair& queuePair) const noexcept {
-    return pendingRead_.bytes > 0 || queuePair.isReading();
-  }
+  bool isReading() const noexcept { return pendingRead_.bytes > 0 || queuePair_.isReading(); }
 
   const Library& verbs_;
+  QueuePair& queuePair_;
   RegionTable<Entry> entries_;
   Pages readBuffer_;  // destination of reads
   Registration readRegistration_;
