@@ -15,7 +15,6 @@
 #include <cstring>
 #include <vector>
 
-#include "../../rdma-binding/native/rdma/descriptor.h"
 #include "../../rdma-binding/native/rdma/provider.h"
 
 namespace {
@@ -34,6 +33,12 @@ double now() noexcept {
 [[noreturn]] void fail(const char* action) {
   std::fprintf(stderr, "%s: %s\n", action, std::strerror(errno));
   ::_exit(1);
+}
+
+template <typename T>
+T valueOf(Result<T> result) {
+  if (!result) fail(result.failure().message.c_str());
+  return std::move(*result);
 }
 
 double median(std::vector<double>& all) {
@@ -193,24 +198,18 @@ double memcpyRate(double seconds) {
 class ProviderChannel {
  public:
   ProviderChannel(const std::string& name, const std::string& address, bool isInitiator)
-      : needsPolling_(name != "shm") {
-    Result<std::unique_ptr<Provider>> provider = openProvider(name);
-    if (!provider) fail(provider.failure().message.c_str());
-    provider_ = std::move(*provider);
+      : needsPolling_(name != "shm"), provider_(valueOf(openProvider(name))) {
     if (isInitiator) {
-      Result<std::unique_ptr<Listener>> listener = provider_->listen(address);
-      if (!listener) fail(listener.failure().message.c_str());
-      while (endpoint_ == nullptr) endpoint_ = std::move(*(*listener)->accept());
+      const std::unique_ptr<Listener> listener = valueOf(provider_->listen(address));
+      while (endpoint_ == nullptr) endpoint_ = valueOf(listener->accept());
     } else {
       endpoint_ = connect(address);
     }
     // The keys protect nothing here, but cost the same as real ones.
     const std::array<std::byte, streamKeyBytes> key{};
     endpoint_->protect(key, key);
-    Result<Region> region = endpoint_->grant(arenaBytes, Rights::write);
-    if (!region) fail(region.failure().message.c_str());
-    region_ = *region;
-    endpoint_->send(std::as_bytes(std::span(&region_.token, 1)));
+    region_ = valueOf(endpoint_->grant(arenaBytes, Rights::write));
+    endpoint_->send(asBytes(region_.token));
     std::array<std::byte, messageBytesMax> message;
     while (endpoint_->receive(message).kind != Arrival::message) endpoint_->flush();
     std::memcpy(&remoteToken_, message.data(), sizeof remoteToken_);
@@ -236,7 +235,7 @@ class ProviderChannel {
 
   void send(uint64_t number) noexcept {
     const CacheLine line{number};
-    write(0, std::as_bytes(std::span(&line, 1)), 0, number);
+    write(0, asBytes(line), 0, number);
   }
   uint64_t receive() noexcept {
     while (readMark(0) == last_) continue;

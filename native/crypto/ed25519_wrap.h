@@ -49,8 +49,8 @@ inline void verify(addon::Call& call, uint32_t code, std::span<uint8_t> baseByte
 
 inline Napi::Object define(Napi::Env env) {
   Napi::Object exports = Napi::Object::New(env);
-  exports.Set("largeBytes", static_cast<double>(sizeof(LargeTable)));
-  exports.Set("smallBytes", static_cast<double>(sizeof(SmallTable)));
+  exports.Set("largeBytes", sizeof(LargeTable));
+  exports.Set("smallBytes", sizeof(SmallTable));
   exports.Set("fastestArithmetic", static_cast<uint32_t>(findFastestArithmetic()));
   addon::setFunction<fill>(exports, "fill");
   addon::setFunction<verify>(exports, "verify");

@@ -30,7 +30,9 @@ class WriteThreadWrap {
           bytes_(Napi::Persistent(bytes)),
           thread_(std::move(thread)) {}
     void Execute() override { result_ = thread_->wait(); }
-    void OnOK() override { napi_resolve_deferred(Env(), deferred_, toNumber(Env(), result_)); }
+    void OnOK() override {
+      napi_resolve_deferred(Env(), deferred_, Napi::Value::From(Env(), result_));
+    }
 
    private:
     napi_deferred deferred_;
@@ -39,10 +41,6 @@ class WriteThreadWrap {
     WriteThread::Result result_ = 0;
   };
 
-  static Napi::Value toNumber(Napi::Env env, WriteThread::Result result) {
-    return Napi::Number::New(env, static_cast<double>(result));
-  }
-
   /// Returns the result, a promise of it, or undefined.
   Napi::Value write(addon::Call& call, uint32_t descriptor, uint32_t offset, Bytes bytes,
                     uint32_t waitMicros) {
@@ -50,12 +48,13 @@ class WriteThreadWrap {
     if (!thread_ || !thread_->start({static_cast<int>(descriptor), offset, bytes}))
       return call.env().Undefined();
     const std::chrono::microseconds timeout(waitMicros);
-    if (const auto result = thread_->waitFor(timeout)) return toNumber(call.env(), *result);
+    if (const auto result = thread_->waitFor(timeout))
+      return Napi::Value::From(call.env(), *result);
     // Plain Node-API: in a worker that is being terminated this fails, which the C++ wrapper hides.
     napi_deferred deferred;
     napi_value promise;
     if (napi_create_promise(call.env(), &deferred, &promise) != napi_ok)
-      return toNumber(call.env(), thread_->wait());
+      return Napi::Value::From(call.env(), thread_->wait());
     (new Waiter(call.info[2], deferred, thread_))->Queue();
     return {call.env(), promise};
   }

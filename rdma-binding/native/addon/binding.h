@@ -138,12 +138,12 @@ void setFunction(Napi::Object object, const char* name) {
 }
 
 /**
- * A JavaScript class whose objects own a `T`. `create` gets the arguments of the constructor, and
- * returns null only if it has thrown. The garbage collector is told the `bytes()` of a `T` that has
- * this method.
+ * A JavaScript class whose objects own a `T`. `T::create` gets the arguments of the constructor,
+ * and returns null only if it has thrown. The garbage collector is told the `bytes()` of a `T` that
+ * has this method.
  */
-template <typename T, auto create = &T::create>
-class Class final : public Napi::ObjectWrap<Class<T, create>> {
+template <typename T>
+class Class final : public Napi::ObjectWrap<Class<T>> {
  public:
   template <auto target>
   static auto method(const char* name) {
@@ -156,8 +156,8 @@ class Class final : public Napi::ObjectWrap<Class<T, create>> {
 
   explicit Class(const Napi::CallbackInfo& info) : Class::ObjectWrap(info) {
     Call call(info);
-    const auto arguments = read(call, decltype(parametersOf(create))());
-    if (call.good()) object_ = std::apply(create, arguments);
+    const auto arguments = read(call, decltype(parametersOf(&T::create))());
+    if (call.good()) object_ = std::apply(&T::create, arguments);
     reportMemory(info.Env(), 1);
   }
   void Finalize(Napi::Env env) override { reportMemory(env, -1); }

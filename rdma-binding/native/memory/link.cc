@@ -83,11 +83,8 @@ void Link::flush() noexcept {
 }
 
 bool Link::hasUnread() const noexcept {
-  if (boardReader_.hasUnread() || isPayloadDrained()) return true;
-  for (const RingReader& ring : ringReaders_) {
-    if (ring.hasUnread()) return true;
-  }
-  return false;
+  return boardReader_.hasUnread() || isPayloadDrained() ||
+         std::ranges::any_of(ringReaders_, &RingReader::hasUnread);
 }
 
 DisconnectReason Link::readUrgent(int32_t connectionId, bool isWoken, Burst& burst) noexcept {

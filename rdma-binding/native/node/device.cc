@@ -96,8 +96,7 @@ class Device final : public Reactor {
   using StreamKey = std::span<const std::byte, streamKeyBytes>;
 
   void protect(int32_t id, StreamKey sending, StreamKey receiving) {
-    if (Connection* connection = find(id))
-      connection->endpoint->protect(sending, receiving);
+    if (Connection* connection = find(id)) connection->endpoint->protect(sending, receiving);
   }
 
   /** Reads the optional last argument: the number of times that the rings are halved. */

@@ -26,12 +26,12 @@ bool RemoteRegions::add(const RegionBody& offer) noexcept {
 bool RemoteRegions::openMirror(Entry& entry) noexcept {
   if (entry.registration) return true;
   if (!entry.mirror.open(entry.token.bytes)) return false;
-  entry.registration = Registration::forLocalUse(verbs_, queuePair_.domain(), entry.mirror.memory());
+  entry.registration =
+      Registration::forLocalUse(verbs_, queuePair_.domain(), entry.mirror.memory());
   return static_cast<bool>(entry.registration);
 }
 
-Code RemoteRegions::write(uint64_t key, uint64_t offset,
-                          std::span<const std::byte> bytes) noexcept {
+Code RemoteRegions::write(uint64_t key, uint64_t offset, Bytes bytes) noexcept {
   if (bytes.empty()) return Code::badArgument;
   Entry* region = entries_.find(key, Rights::write, offset, bytes.size());
   if (region == nullptr) return Code::accessDenied;

@@ -17,7 +17,7 @@ class RemoteRegions {
   /** Returns false if the offer is invalid. */
   bool add(const RegionBody& offer) noexcept;
 
-  Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept;
+  Code write(uint64_t key, uint64_t offset, Bytes bytes) noexcept;
   Code publish(uint64_t key, unsigned mark, uint64_t value) noexcept {
     return entries_.publish(key, mark, value);
   }
