@@ -26,7 +26,7 @@ constexpr size_t smallBytes = 64;
 constexpr size_t largeBytes = 64 << 10;
 constexpr size_t arenaBytes = 4 << 20;
 
-double now() noexcept {
+double now() {
   return std::chrono::duration<double>(std::chrono::steady_clock::now().time_since_epoch()).count();
 }
 
@@ -95,8 +95,8 @@ class SharedMemoryChannel {
     in_ = reinterpret_cast<CacheLine*>(lines + (isInitiator ? 1024 : 0));
   }
 
-  void send(uint64_t number) noexcept { __atomic_store_n(&out_->number, number, __ATOMIC_RELEASE); }
-  uint64_t receive() noexcept {
+  void send(uint64_t number) { __atomic_store_n(&out_->number, number, __ATOMIC_RELEASE); }
+  uint64_t receive() {
     uint64_t number;
     while ((number = __atomic_load_n(&in_->number, __ATOMIC_ACQUIRE)) == last_) continue;
     return last_ = number;
@@ -137,12 +137,12 @@ class TcpChannel {
     ::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, socket_.get(), &event);
   }
 
-  void send(uint64_t number) noexcept {
+  void send(uint64_t number) {
     const CacheLine line{number};
     if (::send(socket_.get(), &line, sizeof line, MSG_NOSIGNAL) != sizeof line) fail("send");
   }
 
-  uint64_t receive() noexcept {
+  uint64_t receive() {
     CacheLine line;
     for (size_t received = 0; received < sizeof line;) {
       epoll_event event;
@@ -159,7 +159,7 @@ class TcpChannel {
    * Messages of 64 bytes per second, each sent by a call of its own, and read in pieces of any
    * size.
    */
-  double stream(bool isInitiator, double seconds) noexcept {
+  double stream(bool isInitiator, double seconds) {
     uint64_t count = 0;
     const double begin = now();
     if (isInitiator) {
@@ -215,15 +215,15 @@ class ProviderChannel {
     std::memcpy(&remoteToken_, message.data(), sizeof remoteToken_);
   }
 
-  void write(uint64_t offset, std::span<const std::byte> bytes, unsigned mark, uint64_t value) noexcept {
+  void write(uint64_t offset, std::span<const std::byte> bytes, unsigned mark, uint64_t value) {
     endpoint_->write(remoteToken_.key, offset, bytes);
     publishMark(mark, value);
   }
-  void publishMark(unsigned mark, uint64_t value) noexcept {
+  void publishMark(unsigned mark, uint64_t value) {
     endpoint_->publish(remoteToken_.key, mark, value);
     endpoint_->wake();
   }
-  uint64_t readMark(unsigned mark) noexcept {
+  uint64_t readMark(unsigned mark) {
     if (needsPolling_) {
       const Arrival::Kind kind = endpoint_->receive(scratch_).kind;
       if (kind != Arrival::nothing && kind != Arrival::woken) fail("the other process has disconnected");
@@ -231,13 +231,13 @@ class ProviderChannel {
     }
     return endpoint_->readMark(region_, mark);
   }
-  const std::byte* memory() const noexcept { return region_.memory; }
+  const std::byte* memory() const { return region_.memory; }
 
-  void send(uint64_t number) noexcept {
+  void send(uint64_t number) {
     const CacheLine line{number};
     write(0, asBytes(line), 0, number);
   }
-  uint64_t receive() noexcept {
+  uint64_t receive() {
     while (readMark(0) == last_) continue;
     CacheLine line;
     std::memcpy(&line, memory(), sizeof line);

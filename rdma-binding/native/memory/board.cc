@@ -13,7 +13,7 @@ struct MacInput {
 };
 static_assert(sizeof(MacInput) == registerBytes + 4);
 
-MacInput macInputOf(const std::byte* body, uint32_t registerIndex) noexcept {
+MacInput macInputOf(const std::byte* body, uint32_t registerIndex) {
   MacInput content;
   std::memcpy(content.body, body, registerBytes);
   content.registerIndex = registerIndex;
@@ -22,7 +22,7 @@ MacInput macInputOf(const std::byte* body, uint32_t registerIndex) noexcept {
 
 }  // namespace
 
-void BoardWriter::write(uint32_t registerIndex, const std::byte* body) noexcept {
+void BoardWriter::write(uint32_t registerIndex, const std::byte* body) {
   Register out;
   std::memcpy(out.body, body, registerBytes);
   std::ranges::copy(mac_.tag(asBytes(macInputOf(body, registerIndex))), out.tag);
@@ -40,11 +40,11 @@ BoardReader::BoardReader(LocalRegion local, Layout layout, const Mac& mac)
       accepted_(layout.allRegisters()),
       nextScanned_(layout.allRegisters()) {}
 
-bool BoardReader::hasUnread() const noexcept {
+bool BoardReader::hasUnread() const {
   return nextScanned_ < layout_.allRegisters() || local_.readMark(registersMark) != seenWrites_;
 }
 
-uint32_t BoardReader::next() noexcept {
+uint32_t BoardReader::next() {
   if (nextScanned_ < layout_.allRegisters()) return nextScanned_++;
   const uint64_t written = local_.readMark(registersMark);
   if (written == seenWrites_) return none;
@@ -66,7 +66,7 @@ uint32_t BoardReader::next() noexcept {
   return nextScanned_++;
 }
 
-BoardReader::ReadResult BoardReader::read(uint32_t registerIndex, std::byte* body) noexcept {
+BoardReader::ReadResult BoardReader::read(uint32_t registerIndex, std::byte* body) {
   Register copy;
   local_.copy(layout_.registersAt() + registerIndex * sizeof(Register), &copy, sizeof copy);
   if (std::memcmp(&copy, &accepted_[registerIndex], sizeof copy) == 0) return ReadResult::unchanged;

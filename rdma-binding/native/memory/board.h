@@ -13,10 +13,10 @@ namespace rdma {
 /** Writes this side's registers, which are in the peer's memory. */
 class BoardWriter {
  public:
-  BoardWriter(RemoteRegion remote, Layout layout, const Mac& mac) noexcept
+  BoardWriter(RemoteRegion remote, Layout layout, const Mac& mac)
       : remote_(remote), layout_(layout), mac_(mac) {}
 
-  void write(uint32_t registerIndex, const std::byte* body) noexcept;
+  void write(uint32_t registerIndex, const std::byte* body);
 
  private:
   RemoteRegion remote_;
@@ -37,13 +37,13 @@ class BoardReader {
    * Returns the next register to read, or `none` if all writes were seen. After more than
    * `recentWritesMax` unread writes, or an invalid entry in their list, it scans the whole board.
    */
-  uint32_t next() noexcept;
+  uint32_t next();
   /**
    * Copies a register to `body` if it has a new value and a valid tag. A register that is being
    * written fails this check; `next` returns it again when the write is complete.
    */
-  ReadResult read(uint32_t registerIndex, std::byte* body) noexcept;
-  bool hasUnread() const noexcept;
+  ReadResult read(uint32_t registerIndex, std::byte* body);
+  bool hasUnread() const;
 
  private:
   LocalRegion local_;

@@ -44,25 +44,25 @@ enum class DisconnectReason : int32_t {
 /** Both arrays are owned by the caller and reused for every burst. */
 class Burst {
  public:
-  Burst(std::span<Event> events, std::span<std::byte> inbox) noexcept
+  Burst(std::span<Event> events, std::span<std::byte> inbox)
       : events_(events), inbox_(inbox) {}
 
-  bool hasRoom(size_t bytes) const noexcept {
+  bool hasRoom(size_t bytes) const {
     return count_ < events_.size() && bytes <= inbox_.size() - used_;
   }
   /** Where the bytes of the next event go. Check `hasRoom` first. */
-  std::byte* writePosition() noexcept { return inbox_.data() + used_; }
+  std::byte* writePosition() { return inbox_.data() + used_; }
   /** Adds an event with `length` bytes, which start `skip` bytes after `writePosition()`. */
-  void add(Event event, size_t length = 0, size_t skip = 0) noexcept {
+  void add(Event event, size_t length = 0, size_t skip = 0) {
     event.offset = static_cast<int32_t>(used_ + skip);
     event.length = static_cast<int32_t>(length);
     events_[count_++] = event;
     used_ += skip + length;
   }
 
-  size_t count() const noexcept { return count_; }
-  size_t used() const noexcept { return used_; }
-  void clear() noexcept { count_ = used_ = 0; }
+  size_t count() const { return count_; }
+  size_t used() const { return used_; }
+  void clear() { count_ = used_ = 0; }
 
  private:
   std::span<Event> events_;

@@ -15,15 +15,15 @@ static_assert(std::endian::native == std::endian::little);
 enum RingId : uint32_t { proposalRing, controlRing, payloadRing, ringCount };
 
 /** Powers of two. An orderer with many peers halves its rings, up to `halvingsMax` times. */
-constexpr uint64_t fullRingBytes(uint32_t ringId) noexcept {
+constexpr uint64_t fullRingBytes(uint32_t ringId) {
   return ringId == payloadRing ? 8 << 20 : 1 << 20;
 }
 constexpr uint32_t halvingsMax = 2;
 /** Largest payload of a record. A halved ring may lack the room for it. */
-constexpr uint64_t recordBytesMax(uint32_t ringId) noexcept { return fullRingBytes(ringId) / 4; }
+constexpr uint64_t recordBytesMax(uint32_t ringId) { return fullRingBytes(ringId) / 4; }
 
 constexpr size_t linkRegions = 2;
-constexpr size_t regionOf(uint32_t ringId) noexcept { return ringId == payloadRing ? 1 : 0; }
+constexpr size_t regionOf(uint32_t ringId) { return ringId == payloadRing ? 1 : 0; }
 
 /**
  * Marks are counters that the writer publishes: bytes written to each ring, in its region; and in
@@ -42,10 +42,10 @@ constexpr uint32_t recentWritesMax = 1024;
  * arrive before the mark that covers it and replace an older one, so it contains the number of its
  * pass through the list.
  */
-constexpr uint32_t recentEntry(uint32_t registerIndex, uint64_t count) noexcept {
+constexpr uint32_t recentEntry(uint32_t registerIndex, uint64_t count) {
   return static_cast<uint32_t>(count / recentWritesMax) << 17 | registerIndex;
 }
-constexpr uint32_t registerOf(uint32_t recentEntry) noexcept { return recentEntry & 0x1ffff; }
+constexpr uint32_t registerOf(uint32_t recentEntry) { return recentEntry & 0x1ffff; }
 static_assert(registersMax + ringCount <= 1 << 17);
 
 struct Register {
@@ -64,7 +64,7 @@ struct RecordHeader {
 };
 static_assert(sizeof(RecordHeader) == 64 && offsetof(RecordHeader, tag) == 48);
 
-constexpr uint64_t recordBytes(uint64_t length) noexcept {
+constexpr uint64_t recordBytes(uint64_t length) {
   return sizeof(RecordHeader) + (length + 63) / 64 * 64;
 }
 
@@ -76,22 +76,22 @@ struct Layout {
   uint32_t registerCount;
   uint32_t halvings = 0;
 
-  constexpr uint64_t ringBytes(uint32_t ringId) const noexcept {
+  constexpr uint64_t ringBytes(uint32_t ringId) const {
     return fullRingBytes(ringId) >> halvings;
   }
-  constexpr uint32_t allRegisters() const noexcept { return registerCount + ringCount; }
-  constexpr uint32_t creditRegister(uint32_t ringId) const noexcept {
+  constexpr uint32_t allRegisters() const { return registerCount + ringCount; }
+  constexpr uint32_t creditRegister(uint32_t ringId) const {
     return registerCount + ringId;
   }
-  constexpr uint64_t recentAt() const noexcept { return 0; }
-  constexpr uint64_t registersAt() const noexcept { return recentWritesMax * sizeof(uint32_t); }
-  constexpr uint64_t ringAt(uint32_t ringId) const noexcept {
+  constexpr uint64_t recentAt() const { return 0; }
+  constexpr uint64_t registersAt() const { return recentWritesMax * sizeof(uint32_t); }
+  constexpr uint64_t ringAt(uint32_t ringId) const {
     uint64_t at = (registersAt() + allRegisters() * sizeof(Register) + 4095) / 4096 * 4096;
     for (uint32_t before = 0; before < ringId; ++before) at += ringBytes(before);
     return ringId == payloadRing ? 0 : at;
   }
   /** Size of each region. */
-  constexpr std::array<uint64_t, linkRegions> bytes() const noexcept {
+  constexpr std::array<uint64_t, linkRegions> bytes() const {
     return {ringAt(controlRing) + ringBytes(controlRing), ringBytes(payloadRing)};
   }
 };

@@ -9,7 +9,7 @@ namespace rdma {
 
 namespace {
 
-MacKeys keysFrom(std::span<const std::byte, macKeysBytes> bytes) noexcept {
+MacKeys keysFrom(std::span<const std::byte, macKeysBytes> bytes) {
   static_assert(ringCount == 3);
   return {
       Mac(bytes.subspan<0, 32>()),
@@ -19,7 +19,7 @@ MacKeys keysFrom(std::span<const std::byte, macKeysBytes> bytes) noexcept {
 }  // namespace
 
 LinkKeysPtr makeLinkKeys(std::span<const std::byte, macKeysBytes> sending,
-                         std::span<const std::byte, macKeysBytes> receiving) noexcept {
+                         std::span<const std::byte, macKeysBytes> receiving) {
   void* memory =
       ::mmap(nullptr, sizeof(LinkKeys), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   if (memory == MAP_FAILED) return nullptr;
@@ -30,7 +30,7 @@ LinkKeysPtr makeLinkKeys(std::span<const std::byte, macKeysBytes> sending,
   return LinkKeysPtr(new (memory) LinkKeys{keysFrom(sending), keysFrom(receiving)});
 }
 
-void LinkKeysDeleter::operator()(LinkKeys* keys) const noexcept {
+void LinkKeysDeleter::operator()(LinkKeys* keys) const {
   ::explicit_bzero(static_cast<void*>(keys), sizeof(LinkKeys));
   ::munmap(keys, sizeof(LinkKeys));
 }

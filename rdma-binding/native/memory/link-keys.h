@@ -25,12 +25,12 @@ struct LinkKeys {
 };
 
 struct LinkKeysDeleter {
-  void operator()(LinkKeys* keys) const noexcept;
+  void operator()(LinkKeys* keys) const;
 };
 using LinkKeysPtr = std::unique_ptr<LinkKeys, LinkKeysDeleter>;
 
 /** Returns null if memory is short. */
 LinkKeysPtr makeLinkKeys(std::span<const std::byte, macKeysBytes> sending,
-                         std::span<const std::byte, macKeysBytes> receiving) noexcept;
+                         std::span<const std::byte, macKeysBytes> receiving);
 
 }  // namespace rdma

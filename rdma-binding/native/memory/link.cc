@@ -45,12 +45,12 @@ Link::Link(Endpoint& endpoint, const std::array<Region, linkRegions>& localRegio
                    makeRingReader(payloadRing)},
       errorBudget_(errorBudgetMax) {}
 
-void Link::writeRegister(uint32_t registerIndex, const std::byte* body) noexcept {
+void Link::writeRegister(uint32_t registerIndex, const std::byte* body) {
   boardWriter_.write(registerIndex, body);
   needsWake_ = true;
 }
 
-bool Link::pushRecord(uint32_t ringId, const RecordContent& content) noexcept {
+bool Link::pushRecord(uint32_t ringId, const RecordContent& content) {
   if (!ringWriters_[ringId].hasRoom(content.bytes.size())) {
     if (ringId == controlRing) awaitsDrain_ = true;
     return false;
@@ -65,29 +65,29 @@ bool Link::pushRecord(uint32_t ringId, const RecordContent& content) noexcept {
   return true;
 }
 
-void Link::holdPayload(bool isHeld) noexcept {
+void Link::holdPayload(bool isHeld) {
   isPayloadHeld_ = isHeld;
   if (isHeld || !std::exchange(hasHeldRecords_, false)) return;
   ringWriters_[payloadRing].publish();
   needsWake_ = true;
 }
 
-bool Link::hasUnsentPayload() noexcept {
+bool Link::hasUnsentPayload() {
   const uint64_t key = remote_[regionOf(payloadRing)].key;
   if (endpoint_.hasUnsent(key)) endpoint_.flush();
   return awaitsPayloadDrain_ = endpoint_.hasUnsent(key);
 }
 
-void Link::flush() noexcept {
+void Link::flush() {
   if (needsWake_ && endpoint_.wake()) needsWake_ = false;
 }
 
-bool Link::hasUnread() const noexcept {
+bool Link::hasUnread() const {
   return boardReader_.hasUnread() || isPayloadDrained() ||
          std::ranges::any_of(ringReaders_, &RingReader::hasUnread);
 }
 
-DisconnectReason Link::readUrgent(int32_t connectionId, bool isWoken, Burst& burst) noexcept {
+DisconnectReason Link::readUrgent(int32_t connectionId, bool isWoken, Burst& burst) {
   if (!isWoken && !hasUnread()) return DisconnectReason::none;
   const size_t countBefore = burst.count();
   DisconnectReason reason = readBoard(connectionId, burst);
@@ -102,14 +102,14 @@ DisconnectReason Link::readUrgent(int32_t connectionId, bool isWoken, Burst& bur
   return hadRoom && --errorBudget_ < 0 ? DisconnectReason::noise : DisconnectReason::none;
 }
 
-DisconnectReason Link::readPayload(int32_t connectionId, Burst& burst) noexcept {
+DisconnectReason Link::readPayload(int32_t connectionId, Burst& burst) {
   const size_t countBefore = burst.count();
   const DisconnectReason reason = readRing(connectionId, payloadRing, burst);
   if (burst.count() != countBefore) expectsLateWakeUp_ = true;
   return reason;
 }
 
-DisconnectReason Link::readBoard(int32_t connectionId, Burst& burst) noexcept {
+DisconnectReason Link::readBoard(int32_t connectionId, Burst& burst) {
   const size_t end = burst.count() + eventsPerTurn;
   for (int reads = 0;
        reads < registersPerTurn && burst.count() < end && burst.hasRoom(registerBytes); ++reads) {
@@ -143,7 +143,7 @@ DisconnectReason Link::readBoard(int32_t connectionId, Burst& burst) noexcept {
   return DisconnectReason::none;
 }
 
-DisconnectReason Link::readRing(int32_t connectionId, uint32_t ringId, Burst& burst) noexcept {
+DisconnectReason Link::readRing(int32_t connectionId, uint32_t ringId, Burst& burst) {
   constexpr size_t hashes = 2 * sizeof(Digest);
   RingReader& ring = ringReaders_[ringId];
   const size_t usedBefore = burst.used();
@@ -180,7 +180,7 @@ DisconnectReason Link::readRing(int32_t connectionId, uint32_t ringId, Burst& bu
   return DisconnectReason::none;
 }
 
-DisconnectReason Link::heartbeat() noexcept {
+DisconnectReason Link::heartbeat() {
   errorBudget_ = errorBudgetMax;
   remote_[0].publish(heartbeatMark, ++heartbeats_);
   flush();  // retries a wake-up that could not be sent

@@ -19,47 +19,47 @@ class Link {
   Link(Endpoint& endpoint, const std::array<Region, linkRegions>& localRegions,
        const std::array<uint64_t, linkRegions>& remoteKeys, Layout layout, LinkKeysPtr keys);
 
-  uint32_t registerCount() const noexcept { return layout_.registerCount; }
-  void writeRegister(uint32_t registerIndex, const std::byte* body) noexcept;
+  uint32_t registerCount() const { return layout_.registerCount; }
+  void writeRegister(uint32_t registerIndex, const std::byte* body);
   /**
    * Returns false if the ring is full. For the control ring, a `drain` event follows when it has
    * room again.
    */
-  bool pushRecord(uint32_t ringId, const RecordContent& content) noexcept;
+  bool pushRecord(uint32_t ringId, const RecordContent& content);
   /** While payload is held, its records are sent, but the peer does not read them. */
-  void holdPayload(bool isHeld) noexcept;
+  void holdPayload(bool isHeld);
   /** True if payload waits for the connection. A `drain` event then follows when it is sent. */
-  bool hasUnsentPayload() noexcept;
+  bool hasUnsentPayload();
   /** Wakes the peer if anything was written since the last flush. */
-  void flush() noexcept;
+  void flush();
 
-  bool hasUnread() const noexcept;
-  uint64_t unreadPayloadBytes() const noexcept { return ringReaders_[payloadRing].unreadBytes(); }
+  bool hasUnread() const;
+  uint64_t unreadPayloadBytes() const { return ringReaders_[payloadRing].unreadBytes(); }
   /**
    * Copies changed registers and the records of the two small rings into the burst, up to this
    * peer's share of a turn. `isWoken`: true if the peer sent a wake-up.
    */
-  DisconnectReason readUrgent(int32_t connectionId, bool isWoken, Burst& burst) noexcept;
+  DisconnectReason readUrgent(int32_t connectionId, bool isWoken, Burst& burst);
   /** The same for payload, which takes a thousand times as long. */
-  DisconnectReason readPayload(int32_t connectionId, Burst& burst) noexcept;
+  DisconnectReason readPayload(int32_t connectionId, Burst& burst);
   /**
    * Sends a heartbeat and checks that the peer sends them, too. Both sides must call it at the same
    * interval.
    */
-  DisconnectReason heartbeat() noexcept;
+  DisconnectReason heartbeat();
 
  private:
-  RingWriter makeRingWriter(uint32_t ringId) const noexcept {
+  RingWriter makeRingWriter(uint32_t ringId) const {
     return {remote_[regionOf(ringId)], layout_, ringId, keys_->sending.rings[ringId]};
   }
-  RingReader makeRingReader(uint32_t ringId) const noexcept {
+  RingReader makeRingReader(uint32_t ringId) const {
     return {local_[regionOf(ringId)], layout_, ringId, keys_->receiving.rings[ringId]};
   }
-  bool isPayloadDrained() const noexcept {
+  bool isPayloadDrained() const {
     return awaitsPayloadDrain_ && !endpoint_.hasUnsent(remote_[regionOf(payloadRing)].key);
   }
-  DisconnectReason readBoard(int32_t connectionId, Burst& burst) noexcept;
-  DisconnectReason readRing(int32_t connectionId, uint32_t ringId, Burst& burst) noexcept;
+  DisconnectReason readBoard(int32_t connectionId, Burst& burst);
+  DisconnectReason readRing(int32_t connectionId, uint32_t ringId, Burst& burst);
 
   Endpoint& endpoint_;
   std::array<RemoteRegion, linkRegions> remote_;

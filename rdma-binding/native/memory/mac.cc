@@ -7,9 +7,9 @@ extern "C" [[gnu::weak]] int CRYPTO_memcmp(const void* a, const void* b, size_t 
 
 namespace rdma {
 
-bool Mac::available() noexcept { return Sha256::available() && &CRYPTO_memcmp != nullptr; }
+bool Mac::available() { return Sha256::available() && &CRYPTO_memcmp != nullptr; }
 
-Mac::Mac(std::span<const std::byte, 32> key) noexcept {
+Mac::Mac(std::span<const std::byte, 32> key) {
   std::array<std::byte, 64> pad;
   pad.fill(std::byte{0x36});
   for (size_t i = 0; i < key.size(); ++i) pad[i] ^= key[i];
@@ -18,7 +18,7 @@ Mac::Mac(std::span<const std::byte, 32> key) noexcept {
   outer_.update(pad);
 }
 
-Tag Mac::tag(Bytes message) const noexcept {
+Tag Mac::tag(Bytes message) const {
   Sha256 inner = inner_;
   Sha256 outer = outer_;
   const Digest digest = outer.update(inner.update(message).digest()).digest();
@@ -27,7 +27,7 @@ Tag Mac::tag(Bytes message) const noexcept {
   return tag;
 }
 
-bool Mac::verify(Bytes message, std::span<const std::byte, 16> tag) const noexcept {
+bool Mac::verify(Bytes message, std::span<const std::byte, 16> tag) const {
   return CRYPTO_memcmp(this->tag(message).data(), tag.data(), tag.size()) == 0;
 }
 

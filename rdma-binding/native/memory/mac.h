@@ -17,12 +17,12 @@ using addon::Sha256;
 class Mac {
  public:
   /** False if the runtime does not export these functions. Nothing else may be called then. */
-  static bool available() noexcept;
+  static bool available();
 
-  explicit Mac(std::span<const std::byte, 32> key) noexcept;
-  Tag tag(Bytes message) const noexcept;
+  explicit Mac(std::span<const std::byte, 32> key);
+  Tag tag(Bytes message) const;
   /** Compares in constant time. */
-  bool verify(Bytes message, std::span<const std::byte, 16> tag) const noexcept;
+  bool verify(Bytes message, std::span<const std::byte, 16> tag) const;
 
  private:
   Sha256 inner_;

@@ -13,10 +13,10 @@ struct RemoteRegion {
   Endpoint& endpoint;
   uint64_t key;
 
-  void write(uint64_t offset, const void* bytes, size_t count) const noexcept {
+  void write(uint64_t offset, const void* bytes, size_t count) const {
     endpoint.write(key, offset, {static_cast<const std::byte*>(bytes), count});
   }
-  void publish(unsigned mark, uint64_t value) const noexcept { endpoint.publish(key, mark, value); }
+  void publish(unsigned mark, uint64_t value) const { endpoint.publish(key, mark, value); }
 };
 
 /** A local region, which the peer may change at any moment. */
@@ -28,11 +28,11 @@ struct LocalRegion {
    * The barrier keeps the compiler from reading the region again in place of the copy: the bytes
    * used would not be those that were checked (double fetch).
    */
-  void copy(uint64_t offset, void* to, size_t count) const noexcept {
+  void copy(uint64_t offset, void* to, size_t count) const {
     std::memcpy(to, region.memory + offset, count);
     asm volatile("" : : "r"(to) : "memory");
   }
-  uint64_t readMark(unsigned mark) const noexcept { return endpoint.readMark(region, mark); }
+  uint64_t readMark(unsigned mark) const { return endpoint.readMark(region, mark); }
 };
 
 }  // namespace rdma

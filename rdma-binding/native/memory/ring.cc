@@ -15,7 +15,7 @@ struct MacInput {
 };
 static_assert(sizeof(MacInput) == 112);
 
-MacInput macInputOf(const RecordHeader& header, const Digest& hash1, const Digest& hash2) noexcept {
+MacInput macInputOf(const RecordHeader& header, const Digest& hash1, const Digest& hash2) {
   MacInput content;
   std::memcpy(content.header, &header, sizeof content.header);
   content.hash1 = hash1;
@@ -25,20 +25,20 @@ MacInput macInputOf(const RecordHeader& header, const Digest& hash1, const Diges
 
 }  // namespace
 
-void hash(RecordContent& content, Bytes knownHash2) noexcept {
+void hash(RecordContent& content, Bytes knownHash2) {
   content.hash1 = Sha256().update(content.bytes.first(content.split)).digest();
   if (!readValue(knownHash2, content.hash2))
     content.hash2 = Sha256().update(content.bytes.subspan(content.split)).digest();
 }
 
-void RingWriter::writeWrapped(uint64_t position, Bytes bytes) noexcept {
+void RingWriter::writeWrapped(uint64_t position, Bytes bytes) {
   const uint64_t offset = position & (ringBytes_ - 1);
   const size_t first = std::min<uint64_t>(bytes.size(), ringBytes_ - offset);
   if (first > 0) remote_.write(ringOffset_ + offset, bytes.data(), first);
   if (first < bytes.size()) remote_.write(ringOffset_, bytes.data() + first, bytes.size() - first);
 }
 
-void RingWriter::write(const RecordContent& content) noexcept {
+void RingWriter::write(const RecordContent& content) {
   RecordHeader header{};
   header.length = static_cast<uint32_t>(content.bytes.size());
   header.split = content.split;
@@ -52,20 +52,20 @@ void RingWriter::write(const RecordContent& content) noexcept {
   written_ += recordBytes(header.length);
 }
 
-bool RingWriter::updateCredit(uint64_t consumed) noexcept {
+bool RingWriter::updateCredit(uint64_t consumed) {
   if (consumed < consumed_ || consumed > written_) return false;
   consumed_ = consumed;
   return true;
 }
 
-void RingReader::copyWrapped(uint64_t position, std::byte* to, size_t count) const noexcept {
+void RingReader::copyWrapped(uint64_t position, std::byte* to, size_t count) const {
   const uint64_t offset = position & (ringBytes_ - 1);
   const size_t first = std::min<uint64_t>(count, ringBytes_ - offset);
   local_.copy(ringOffset_ + offset, to, first);
   local_.copy(ringOffset_, to + first, count - first);
 }
 
-RingReader::Next RingReader::next(RecordHeader& header) noexcept {
+RingReader::Next RingReader::next(RecordHeader& header) {
   const uint64_t unread = unreadBytes();
   if (unread == 0) return Next::none;
   if (unread < sizeof header || unread > ringBytes_) return Next::broken;
@@ -76,7 +76,7 @@ RingReader::Next RingReader::next(RecordHeader& header) noexcept {
 }
 
 bool RingReader::readRecord(const RecordHeader& header, std::byte* to, Digest& hash1,
-                            Digest& hash2) noexcept {
+                            Digest& hash2) {
   // Copy in chunks, so that the payload is hashed while it is in the CPU cache.
   constexpr size_t chunkBytes = 16 << 10;
   Sha256 hash;

@@ -19,28 +19,28 @@ struct RecordContent {
 };
 
 /** Computes `hash1`, and `hash2` unless `knownHash2` is a digest. */
-void hash(RecordContent& content, Bytes knownHash2 = {}) noexcept;
+void hash(RecordContent& content, Bytes knownHash2 = {});
 
 class RingWriter {
  public:
-  RingWriter(RemoteRegion remote, Layout layout, uint32_t ringId, const Mac& mac) noexcept
+  RingWriter(RemoteRegion remote, Layout layout, uint32_t ringId, const Mac& mac)
       : remote_(remote),
         ringOffset_(layout.ringAt(ringId)),
         ringBytes_(layout.ringBytes(ringId)),
         ringId_(ringId),
         mac_(mac) {}
 
-  bool hasRoom(uint64_t length) const noexcept {
+  bool hasRoom(uint64_t length) const {
     return recordBytes(length) <= ringBytes_ - (written_ - consumed_);
   }
-  void write(const RecordContent& content) noexcept;
+  void write(const RecordContent& content);
   /** Lets the peer read all records that were written. */
-  void publish() const noexcept { remote_.publish(ringId_, written_); }
+  void publish() const { remote_.publish(ringId_, written_); }
   /** Sets how far the peer has read. Returns false if that position is impossible. */
-  bool updateCredit(uint64_t consumed) noexcept;
+  bool updateCredit(uint64_t consumed);
 
  private:
-  void writeWrapped(uint64_t position, Bytes bytes) noexcept;
+  void writeWrapped(uint64_t position, Bytes bytes);
 
   RemoteRegion remote_;
   uint64_t ringOffset_;
@@ -53,7 +53,7 @@ class RingWriter {
 
 class RingReader {
  public:
-  RingReader(LocalRegion local, Layout layout, uint32_t ringId, const Mac& mac) noexcept
+  RingReader(LocalRegion local, Layout layout, uint32_t ringId, const Mac& mac)
       : local_(local),
         ringOffset_(layout.ringAt(ringId)),
         ringBytes_(layout.ringBytes(ringId)),
@@ -63,22 +63,22 @@ class RingReader {
   enum class Next : uint8_t { none, record, broken };
 
   /** Bytes that were written and not read yet, according to the peer. */
-  uint64_t unreadBytes() const noexcept { return local_.readMark(ringId_) - position_; }
-  bool hasUnread() const noexcept { return unreadBytes() != 0; }
+  uint64_t unreadBytes() const { return local_.readMark(ringId_) - position_; }
+  bool hasUnread() const { return unreadBytes() != 0; }
   /**
    * Copies and validates the header of the next record. A ring cannot recover from `broken`: end
    * the connection.
    */
-  Next next(RecordHeader& header) noexcept;
+  Next next(RecordHeader& header);
   /** Copies the payload of that record to `to`, then verifies the tag over the copy. */
-  bool readRecord(const RecordHeader& header, std::byte* to, Digest& hash1, Digest& hash2) noexcept;
+  bool readRecord(const RecordHeader& header, std::byte* to, Digest& hash1, Digest& hash2);
 
   /** True once an eighth of the ring was read since the last credit. */
-  bool isCreditDue() const noexcept { return position_ - credited_ >= ringBytes_ / 8; }
-  uint64_t returnCredit() noexcept { return credited_ = position_; }
+  bool isCreditDue() const { return position_ - credited_ >= ringBytes_ / 8; }
+  uint64_t returnCredit() { return credited_ = position_; }
 
  private:
-  void copyWrapped(uint64_t position, std::byte* to, size_t count) const noexcept;
+  void copyWrapped(uint64_t position, std::byte* to, size_t count) const;
 
   LocalRegion local_;
   uint64_t ringOffset_;

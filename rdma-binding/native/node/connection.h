@@ -12,27 +12,27 @@ namespace rdma {
 /** Exists from the first packet on. `link` is added once the peer has authenticated. */
 class Connection final : public ReadableHandler {
  public:
-  Connection(int32_t id, std::unique_ptr<Endpoint> endpoint, Burst& burst) noexcept
+  Connection(int32_t id, std::unique_ptr<Endpoint> endpoint, Burst& burst)
       : id(id), endpoint(std::move(endpoint)), burst_(burst) {}
 
-  void onReadable() noexcept override;
+  void onReadable() override;
   /** Takes in what has arrived without a wake-up. `isPolling`: as in `Endpoint::setPolling`. */
-  void poll(bool isPolling) noexcept;
+  void poll(bool isPolling);
   /** True if it has a link and has not ended. */
-  bool isLinked() const noexcept { return link && disconnectReason == DisconnectReason::none; }
+  bool isLinked() const { return link && disconnectReason == DisconnectReason::none; }
 
   /**
    * Starts a read from a region of the peer. Returns `noSlot` until the result of the last one was
    * delivered.
    */
-  Code read(uint64_t key, uint64_t offset, size_t bytes) noexcept;
-  bool hasReadResult() const noexcept { return isReading_ && !endpoint->readResult().empty(); }
+  Code read(uint64_t key, uint64_t offset, size_t bytes);
+  bool hasReadResult() const { return isReading_ && !endpoint->readResult().empty(); }
   /** Adds the result of a finished read to the burst. */
-  void deliverRead() noexcept;
+  void deliverRead();
 
-  Result<Region> grant(uint64_t bytes, Rights rights) noexcept;
+  Result<Region> grant(uint64_t bytes, Rights rights);
   /** The local region that was granted under this key; null if there is none. */
-  const Region* findRegion(uint64_t key) const noexcept;
+  const Region* findRegion(uint64_t key) const;
 
   const int32_t id;
   const std::unique_ptr<Endpoint> endpoint;

@@ -13,7 +13,7 @@ using addon::Call;
 using LinkTokens = std::array<RegionToken, linkRegions>;
 
 /** The memory of a Uint8Array; empty for any other value. Valid until JavaScript runs again. */
-inline std::span<std::byte> bytesOf(const Napi::Value& value) noexcept {
+inline std::span<std::byte> bytesOf(const Napi::Value& value) {
   void* data = nullptr;
   size_t length = 0;
   napi_typedarray_type type;
@@ -26,7 +26,7 @@ inline std::span<std::byte> bytesOf(const Napi::Value& value) noexcept {
 }
 
 /** In a worker that is being terminated, arrays can no longer be created, and `Data()` is null. */
-inline Napi::Value toBytes(Napi::Env env, std::span<const std::byte> bytes) noexcept {
+inline Napi::Value toBytes(Napi::Env env, std::span<const std::byte> bytes) {
   Napi::Uint8Array array = Napi::Uint8Array::New(env, bytes.size());
   if (array.Data() != nullptr) std::memcpy(array.Data(), bytes.data(), bytes.size());
   return array;
@@ -35,7 +35,7 @@ inline Napi::Value toBytes(Napi::Env env, std::span<const std::byte> bytes) noex
 /** JavaScript holds tokens as opaque bytes. They are zeroes if their number is wrong. */
 template <typename Tokens>
   requires std::same_as<Tokens, RegionToken> || std::same_as<Tokens, LinkTokens>
-Tokens read(Call& call, addon::As<Tokens>) noexcept {
+Tokens read(Call& call, addon::As<Tokens>) {
   Tokens tokens{};
   readValue(call.next<std::span<std::byte>>(), tokens);
   return tokens;
@@ -48,7 +48,7 @@ struct Recipients {
   size_t count = 0;
 };
 
-inline Recipients read(Call& call, addon::As<Recipients>) noexcept {
+inline Recipients read(Call& call, addon::As<Recipients>) {
   if (call.info[0].IsNumber()) return {{call.next<int32_t>()}, 1};
   const auto ids = call.next<std::span<const int32_t>>();
   Recipients recipients;
@@ -57,7 +57,7 @@ inline Recipients read(Call& call, addon::As<Recipients>) noexcept {
   return recipients;
 }
 
-inline Napi::Value raise(Napi::Env env, const Failure& failure) noexcept {
+inline Napi::Value raise(Napi::Env env, const Failure& failure) {
   Napi::Error error = Napi::Error::New(env, failure.message);
   error.Value().Set("code", Napi::String::New(env, nameOf(failure.code)));
   error.ThrowAsJavaScriptException();

@@ -113,7 +113,7 @@ class Device final : public Reactor {
   }
 
   Napi::Value grantRegions(Napi::Env env, int32_t id, std::span<const uint64_t> sizes,
-                           Rights rights) noexcept {
+                           Rights rights) {
     Connection* connection = find(id);
     if (connection == nullptr) return raise(env, {Code::peerGone, "the connection has ended"});
     std::vector<RegionToken> tokens;
@@ -159,7 +159,7 @@ class Device final : public Reactor {
   }
 
   /** Null if the connection has ended, or has no link yet. */
-  Link* linkOf(int32_t id) noexcept {
+  Link* linkOf(int32_t id) {
     Connection* connection = find(id);
     return connection == nullptr ? nullptr : connection->link.get();
   }
@@ -194,7 +194,7 @@ class Device final : public Reactor {
   // ── regions ──
 
   /** May be null. */
-  const Region* localRegionOf(int32_t id, RegionToken token) noexcept {
+  const Region* localRegionOf(int32_t id, RegionToken token) {
     const Connection* connection = find(id);
     return connection == nullptr ? nullptr : connection->findRegion(token.key);
   }

@@ -13,16 +13,16 @@ struct HandleOwner {
   alignas(16) EventLoop* loop;
 };
 
-HandleOwner* ownerOf(uv_handle_t* handle) noexcept {
+HandleOwner* ownerOf(uv_handle_t* handle) {
   return reinterpret_cast<HandleOwner*>(handle) - 1;
 }
 
 template <typename T>
-T& dataOf(uv_handle_t* handle) noexcept {
+T& dataOf(uv_handle_t* handle) {
   return *static_cast<T*>(uv_handle_get_data(handle));
 }
 
-void onPoll(uv_handle_t* handle, int status, int) noexcept {
+void onPoll(uv_handle_t* handle, int status, int) {
   // libuv stops watching a descriptor after an error. Watch it again: the end of the stream may
   // still be unread.
   if (status != 0) uv_poll_start(handle, UV_READABLE, onPoll);
@@ -31,7 +31,7 @@ void onPoll(uv_handle_t* handle, int status, int) noexcept {
 
 }  // namespace
 
-EventLoop* EventLoop::begin(napi_env env, EventLoopHandler& handler) noexcept {
+EventLoop* EventLoop::begin(napi_env env, EventLoopHandler& handler) {
   EventLoop* loop = new EventLoop();
   napi_get_uv_event_loop(env, &loop->loop_);
   loop->handler_ = &handler;
@@ -54,13 +54,13 @@ EventLoop* EventLoop::begin(napi_env env, EventLoopHandler& handler) noexcept {
   return loop;
 }
 
-void EventLoop::end() noexcept {
+void EventLoop::end() {
   handler_ = nullptr;
   for (uv_handle_t* handle : {prepare_, check_, idle_}) close(handle);
   release();
 }
 
-uv_handle_t* EventLoop::watch(int descriptor, ReadableHandler& readable) noexcept {
+uv_handle_t* EventLoop::watch(int descriptor, ReadableHandler& readable) {
   uv_handle_t* handle = allocate(UV_POLL, &readable);
   if (uv_poll_init(loop_, handle, descriptor) != 0) {
     std::free(ownerOf(handle));
@@ -71,9 +71,9 @@ uv_handle_t* EventLoop::watch(int descriptor, ReadableHandler& readable) noexcep
   return handle;
 }
 
-bool EventLoop::willBlock() const noexcept { return uv_backend_timeout(loop_) != 0; }
+bool EventLoop::willBlock() const { return uv_backend_timeout(loop_) != 0; }
 
-void EventLoop::keepAwake(bool isAwake) noexcept {
+void EventLoop::keepAwake(bool isAwake) {
   if (isAwake) {
     uv_idle_start(idle_, [](uv_handle_t*) {});
   } else {
@@ -81,7 +81,7 @@ void EventLoop::keepAwake(bool isAwake) noexcept {
   }
 }
 
-uv_handle_t* EventLoop::allocate(uv_handle_type type, void* data) noexcept {
+uv_handle_t* EventLoop::allocate(uv_handle_type type, void* data) {
   void* memory = std::calloc(1, sizeof(HandleOwner) + uv_handle_size(type));
   if (memory == nullptr) std::abort();
   uv_handle_t* handle = reinterpret_cast<uv_handle_t*>(new (memory) HandleOwner{this} + 1);
@@ -90,7 +90,7 @@ uv_handle_t* EventLoop::allocate(uv_handle_type type, void* data) noexcept {
   return handle;
 }
 
-void EventLoop::close(uv_handle_t* handle) noexcept {
+void EventLoop::close(uv_handle_t* handle) {
   uv_close(handle, [](uv_handle_t* closed) {
     EventLoop* loop = ownerOf(closed)->loop;
     std::free(ownerOf(closed));
@@ -98,7 +98,7 @@ void EventLoop::close(uv_handle_t* handle) noexcept {
   });
 }
 
-void EventLoop::release() noexcept {
+void EventLoop::release() {
   if (--references_ > 0) return;
   napi_remove_async_cleanup_hook(hook_);
   delete this;

@@ -11,10 +11,10 @@ namespace rdma {
 /** Receives the calls of the event loop. */
 class EventLoopHandler {
  public:
-  virtual void beforeSleep() noexcept = 0;
-  virtual void afterSleep() noexcept = 0;
+  virtual void beforeSleep() = 0;
+  virtual void afterSleep() = 0;
   /** The Node environment ends: call `EventLoop::end` now. */
-  virtual void onExit() noexcept = 0;
+  virtual void onExit() = 0;
 
  protected:
   ~EventLoopHandler() = default;
@@ -22,7 +22,7 @@ class EventLoopHandler {
 
 class ReadableHandler {
  public:
-  virtual void onReadable() noexcept = 0;
+  virtual void onReadable() = 0;
 
  protected:
   ~ReadableHandler() = default;
@@ -34,25 +34,25 @@ class EventLoop {
    * Deletes itself after `end`, when libuv has closed all handles. The Node environment waits for
    * that.
    */
-  static EventLoop* begin(napi_env env, EventLoopHandler& handler) noexcept;
-  void end() noexcept;
+  static EventLoop* begin(napi_env env, EventLoopHandler& handler);
+  void end();
 
   /** Returns null if the descriptor cannot be watched. It must stay open until `close`. */
-  uv_handle_t* watch(int descriptor, ReadableHandler& readable) noexcept;
-  void close(uv_handle_t* handle) noexcept;
+  uv_handle_t* watch(int descriptor, ReadableHandler& readable);
+  void close(uv_handle_t* handle);
 
   /**
    * True if the loop is about to wait for events. It may also wait after false: libuv reports that
    * whenever a descriptor was added since its last wait.
    */
-  bool willBlock() const noexcept;
+  bool willBlock() const;
   /** While this is on, the loop does not wait for events. */
-  void keepAwake(bool isAwake) noexcept;
+  void keepAwake(bool isAwake);
 
  private:
-  EventLoop() noexcept = default;
-  uv_handle_t* allocate(uv_handle_type type, void* data) noexcept;
-  void release() noexcept;
+  EventLoop() = default;
+  uv_handle_t* allocate(uv_handle_type type, void* data);
+  void release();
 
   uv_loop_t* loop_ = nullptr;
   EventLoopHandler* handler_ = nullptr;  // null after `end`, when the handler may be freed

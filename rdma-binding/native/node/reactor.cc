@@ -31,7 +31,7 @@ Reactor::Reactor(Napi::Env env, std::unique_ptr<Provider> provider, Burst burst,
       burst_(burst),
       pollTime_(pollTime) {}
 
-void Reactor::shutDown() noexcept {
+void Reactor::shutDown() {
   if (loop_ == nullptr) return;
   while (!connections_.empty()) remove(connections_.begin()->first);
   if (listenerHandle_ != nullptr) loop_->close(listenerHandle_);
@@ -43,7 +43,7 @@ void Reactor::shutDown() noexcept {
 
 // ── peers ──
 
-Result<bool> Reactor::listen(const std::string& address) noexcept {
+Result<bool> Reactor::listen(const std::string& address) {
   if (loop_ == nullptr || listener_) {
     return Failure{Code::badArgument, "the device is closed or already listens"};
   }
@@ -54,7 +54,7 @@ Result<bool> Reactor::listen(const std::string& address) noexcept {
   return true;
 }
 
-void Reactor::onReadable() noexcept {
+void Reactor::onReadable() {
   if (!burst_.hasRoom(0)) return;
   Result<std::unique_ptr<Endpoint>> endpoint = listener_->accept();
   if (!endpoint) {
@@ -70,21 +70,21 @@ void Reactor::onReadable() noexcept {
   if (id != 0) burst_.add({id, Event::accepted});
 }
 
-int32_t Reactor::connect(const std::string& address) noexcept {
+int32_t Reactor::connect(const std::string& address) {
   if (loop_ == nullptr) return 0;
   Result<std::unique_ptr<Endpoint>> endpoint = provider_->connect(address);
   connectFailure_ = endpoint ? std::string() : endpoint.failure().message;
   return endpoint ? add(std::move(*endpoint)) : 0;
 }
 
-int32_t Reactor::connectOver(int descriptor) noexcept {
+int32_t Reactor::connectOver(int descriptor) {
   Descriptor own(::fcntl(descriptor, F_DUPFD_CLOEXEC, 0));
   if (loop_ == nullptr || !own) return 0;
   Result<std::unique_ptr<Endpoint>> endpoint = provider_->adopt(std::move(own), {});
   return endpoint ? add(std::move(*endpoint)) : 0;
 }
 
-Result<bool> Reactor::adopt(int descriptor, std::span<const std::byte> received) noexcept {
+Result<bool> Reactor::adopt(int descriptor, std::span<const std::byte> received) {
   if (loop_ == nullptr || !burst_.hasRoom(0)) {
     return Failure{Code::noSlot, "the device is closed, or too many events wait"};
   }
@@ -100,7 +100,7 @@ Result<bool> Reactor::adopt(int descriptor, std::span<const std::byte> received)
   return true;
 }
 
-int32_t Reactor::add(std::unique_ptr<Endpoint> endpoint) noexcept {
+int32_t Reactor::add(std::unique_ptr<Endpoint> endpoint) {
   // After weeks of connection attempts all numbers were used. They restart, without those in use.
   do lastId_ = lastId_ % INT32_MAX + 1;
   while (connections_.contains(lastId_));
@@ -111,23 +111,23 @@ int32_t Reactor::add(std::unique_ptr<Endpoint> endpoint) noexcept {
   return lastId_;
 }
 
-Connection* Reactor::find(int32_t id) noexcept {
+Connection* Reactor::find(int32_t id) {
   const auto found = connections_.find(id);
   return found == connections_.end() ? nullptr : found->second.get();
 }
 
-void Reactor::remove(int32_t id) noexcept {
+void Reactor::remove(int32_t id) {
   if (const Connection* connection = find(id)) loop_->close(connection->handle);
   connections_.erase(id);
 }
 
-void Reactor::stayAwake() noexcept {
+void Reactor::stayAwake() {
   if (!isAsleep_) return;
   setSleeping(false);
   loop_->keepAwake(true);
 }
 
-void Reactor::flush() noexcept {
+void Reactor::flush() {
   if (loop_ == nullptr) return;
   // If something else has woken the loop, peers that answer at once need not wake it again.
   stayAwake();
@@ -137,20 +137,20 @@ void Reactor::flush() noexcept {
   }
 }
 
-void Reactor::holdPayload(bool isHeld) noexcept {
+void Reactor::holdPayload(bool isHeld) {
   for (auto& [id, connection] : connections_) {
     if (connection->link) connection->link->holdPayload(isHeld);
   }
 }
 
-uint32_t Reactor::countUnsentPayload() noexcept {
+uint32_t Reactor::countUnsentPayload() {
   uint32_t count = 0;
   for (auto& [id, connection] : connections_)
     count += connection->isLinked() && connection->link->hasUnsentPayload();
   return count;
 }
 
-bool Reactor::heartbeat() noexcept {
+bool Reactor::heartbeat() {
   for (auto& [id, connection] : connections_) {
     if (connection->isLinked()) connection->disconnectReason = connection->link->heartbeat();
   }
@@ -166,7 +166,7 @@ bool Reactor::heartbeat() noexcept {
 
 // ── turns ──
 
-void Reactor::beforeSleep() noexcept {
+void Reactor::beforeSleep() {
   if (pollsUntil_ && std::chrono::steady_clock::now() >= *pollsUntil_) pollsUntil_.reset();
   for (auto& [id, connection] : connections_) connection->poll(pollsUntil_.has_value());
   // The thread that this one waits for may be waiting for this core.
@@ -175,7 +175,7 @@ void Reactor::beforeSleep() noexcept {
   if (pollsUntil_ || !tryToSleep()) loop_->keepAwake(true);
 }
 
-void Reactor::afterSleep() noexcept {
+void Reactor::afterSleep() {
   const auto isWoken = [](const auto& entry) { return entry.second->isWoken; };
   const bool isWokenByPeer = isAsleep_ && std::ranges::any_of(connections_, isWoken);
   // Not later, so that the other devices of this thread do not take the loop for busy.
@@ -186,7 +186,7 @@ void Reactor::afterSleep() noexcept {
   if (isWokenByPeer) turn();
 }
 
-bool Reactor::turn() noexcept {
+bool Reactor::turn() {
   readConnections();
   const bool hasEvents = burst_.count() > 0;
   if (hasEvents) {
@@ -205,7 +205,7 @@ bool Reactor::turn() noexcept {
   return hasEvents;
 }
 
-bool Reactor::tryToSleep() noexcept {
+bool Reactor::tryToSleep() {
   if (!loop_->willBlock()) return false;
   // Announce the sleep, then check for data once more: a peer that writes after this check sends a
   // wake-up.
@@ -214,12 +214,12 @@ bool Reactor::tryToSleep() noexcept {
   return isAsleep_;
 }
 
-void Reactor::setSleeping(bool isAsleep) noexcept {
+void Reactor::setSleeping(bool isAsleep) {
   if (std::exchange(isAsleep_, isAsleep) == isAsleep) return;
   for (auto& [id, connection] : connections_) connection->endpoint->setSleeping(isAsleep);
 }
 
-bool Reactor::hasWork() const noexcept {
+bool Reactor::hasWork() const {
   for (const auto& [id, connection] : connections_) {
     const bool hasUnreadLink = connection->link && connection->link->hasUnread();
     if (hasUnreadLink || connection->disconnectReason != DisconnectReason::none ||
@@ -229,7 +229,7 @@ bool Reactor::hasWork() const noexcept {
   return burst_.count() > 0;
 }
 
-uint64_t Reactor::unreadPayloadBytes() const noexcept {
+uint64_t Reactor::unreadPayloadBytes() const {
   uint64_t bytes = 0;
   for (const auto& [id, connection] : connections_) {
     if (connection->isLinked()) bytes += connection->link->unreadPayloadBytes();
@@ -237,7 +237,7 @@ uint64_t Reactor::unreadPayloadBytes() const noexcept {
   return bytes;
 }
 
-void Reactor::readConnections() noexcept {
+void Reactor::readConnections() {
   // In each turn another linked peer comes first, so that none can fill every burst. Deferred
   // payload is read in the order of the votes before it: if every second turn reads payload, some
   // peers would otherwise never be first in it.
@@ -281,7 +281,7 @@ void Reactor::readConnections() noexcept {
   }
 }
 
-void Reactor::deliverBurst() noexcept {
+void Reactor::deliverBurst() {
   // Plain Node-API: in a worker that is being terminated JavaScript cannot run any more, which the
   // C++ wrappers treat as a fatal error.
   const Napi::HandleScope scope(env_);

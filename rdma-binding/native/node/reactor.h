@@ -25,45 +25,45 @@ class Reactor : EventLoopHandler, ReadableHandler {
           std::chrono::microseconds pollTime);
   ~Reactor() { shutDown(); }
 
-  Result<bool> listen(const std::string& address) noexcept;
+  Result<bool> listen(const std::string& address);
   /** Returns 0 if no peer listens at the address. */
-  int32_t connect(const std::string& address) noexcept;
+  int32_t connect(const std::string& address);
   /** The same over a connected socket. The descriptor is duplicated; the caller closes its own. */
-  int32_t connectOver(int descriptor) noexcept;
+  int32_t connectOver(int descriptor);
   /**
    * Takes over an accepted connection. The descriptor is duplicated; the caller closes its own.
    * `received`: the bytes that were read from it.
    */
-  Result<bool> adopt(int descriptor, std::span<const std::byte> received) noexcept;
-  const std::string& connectFailure() const noexcept { return connectFailure_; }
-  std::string takeAcceptFailure() noexcept { return std::exchange(acceptFailure_, {}); }
-  Connection* find(int32_t id) noexcept;
-  void remove(int32_t id) noexcept;
+  Result<bool> adopt(int descriptor, std::span<const std::byte> received);
+  const std::string& connectFailure() const { return connectFailure_; }
+  std::string takeAcceptFailure() { return std::exchange(acceptFailure_, {}); }
+  Connection* find(int32_t id);
+  void remove(int32_t id);
   /** Takes another turn before the loop sleeps, even if this device was ready for that. */
-  void stayAwake() noexcept;
-  void flush() noexcept;
-  void holdPayload(bool isHeld) noexcept;
-  uint32_t countUnsentPayload() noexcept;
+  void stayAwake();
+  void flush();
+  void holdPayload(bool isHeld);
+  uint32_t countUnsentPayload();
   /** Returns false if no peer can connect to this device. */
-  bool heartbeat() noexcept;
+  bool heartbeat();
   /** Closes the listener and all connections. Later calls do nothing. */
-  void shutDown() noexcept;
+  void shutDown();
 
  private:
-  void beforeSleep() noexcept override;
-  void afterSleep() noexcept override;
-  void onExit() noexcept override { shutDown(); }
-  void onReadable() noexcept override;  // the listener
+  void beforeSleep() override;
+  void afterSleep() override;
+  void onExit() override { shutDown(); }
+  void onReadable() override;  // the listener
 
-  int32_t add(std::unique_ptr<Endpoint> endpoint) noexcept;
+  int32_t add(std::unique_ptr<Endpoint> endpoint);
   /** Reads all connections, and delivers their events. False if there were none. */
-  bool turn() noexcept;
-  void readConnections() noexcept;
-  uint64_t unreadPayloadBytes() const noexcept;
-  void deliverBurst() noexcept;
-  bool tryToSleep() noexcept;
-  void setSleeping(bool isAsleep) noexcept;
-  bool hasWork() const noexcept;
+  bool turn();
+  void readConnections();
+  uint64_t unreadPayloadBytes() const;
+  void deliverBurst();
+  bool tryToSleep();
+  void setSleeping(bool isAsleep);
+  bool hasWork() const;
 
   Napi::Env env_;
   Napi::FunctionReference onBurst_;

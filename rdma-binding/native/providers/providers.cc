@@ -3,7 +3,7 @@
 namespace rdma {
 
 Result<std::unique_ptr<Provider>> openProvider(const std::string& name,
-                                               NicSettings settings) noexcept {
+                                               NicSettings settings) {
   if (name == "shm") return shm::open();
   if (name == "tcp") return tcp::open();
   if (name == "verbs") return verbs::open(settings);

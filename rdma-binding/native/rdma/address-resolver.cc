@@ -16,7 +16,7 @@ struct HostPort {
   std::string port;
 };
 
-Result<HostPort> split(const std::string& text) noexcept {
+Result<HostPort> split(const std::string& text) {
   const size_t colon = std::min(text.rfind(':'), text.size());
   std::string host = text.substr(0, colon);
   const bool isBracketed = host.size() > 2 && host.front() == '[' && host.back() == ']';
@@ -29,7 +29,7 @@ Result<HostPort> split(const std::string& text) noexcept {
   return HostPort{host, text.substr(colon + 1)};
 }
 
-Result<Address> resolve(const HostPort& hostPort, int flags) noexcept {
+Result<Address> resolve(const HostPort& hostPort, int flags) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_NUMERICSERV | flags;
@@ -48,7 +48,7 @@ Result<Address> resolve(const HostPort& hostPort, int flags) noexcept {
  * configured address of, if there is one. AI_ADDRCONFIG does not count loopback addresses, and
  * rejects IP addresses of the other family.
  */
-Result<Address> resolveAny(const HostPort& hostPort) noexcept {
+Result<Address> resolveAny(const HostPort& hostPort) {
   for (const int flags : {AI_NUMERICHOST, AI_ADDRCONFIG}) {
     Result<Address> address = resolve(hostPort, flags);
     if (address) return address;
@@ -60,7 +60,7 @@ Result<Address> resolveAny(const HostPort& hostPort) noexcept {
  * Keeps this addon loaded. Node unloads it when a worker thread ends, while a lookup thread may
  * still run its code.
  */
-void preventUnload() noexcept {
+void preventUnload() {
   Dl_info self;
   if (::dladdr(reinterpret_cast<void*>(&preventUnload), &self) == 0) return;
   ::dlopen(self.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
@@ -68,7 +68,7 @@ void preventUnload() noexcept {
 
 }  // namespace
 
-Result<Address> resolve(const std::string& text) noexcept {
+Result<Address> resolve(const std::string& text) {
   Result<HostPort> hostPort = split(text);
   return hostPort ? resolveAny(*hostPort) : hostPort.failure();
 }
@@ -79,7 +79,7 @@ struct AddressResolver::Lookup {
   Address answer;
   std::atomic<bool> isDone = false;
 
-  static void* run(void* argument) noexcept {
+  static void* run(void* argument) {
     const std::unique_ptr<std::shared_ptr<Lookup>> self(
         static_cast<std::shared_ptr<Lookup>*>(argument));
     Result<Address> answer = resolveAny((*self)->hostPort);
@@ -88,7 +88,7 @@ struct AddressResolver::Lookup {
     return nullptr;
   }
 
-  static std::shared_ptr<Lookup> begin(const HostPort& hostPort) noexcept {
+  static std::shared_ptr<Lookup> begin(const HostPort& hostPort) {
     preventUnload();
     auto lookup = std::make_shared<Lookup>();
     lookup->hostPort = hostPort;
@@ -101,7 +101,7 @@ struct AddressResolver::Lookup {
   }
 };
 
-Result<Address> AddressResolver::tryResolve(const std::string& text) noexcept {
+Result<Address> AddressResolver::tryResolve(const std::string& text) {
   Result<HostPort> hostPort = split(text);
   if (!hostPort) return hostPort.failure();
   Result<Address> numeric = resolve(*hostPort, AI_NUMERICHOST);

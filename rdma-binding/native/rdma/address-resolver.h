@@ -15,15 +15,15 @@ struct Address {
   sockaddr_storage storage{};
   socklen_t bytes = 0;
 
-  const sockaddr* get() const noexcept { return reinterpret_cast<const sockaddr*>(&storage); }
-  sockaddr* get() noexcept { return reinterpret_cast<sockaddr*>(&storage); }
+  const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&storage); }
+  sockaddr* get() { return reinterpret_cast<sockaddr*>(&storage); }
 };
 
 /**
  * Resolves an address, which can block for seconds. If there are several results, the first one is
  * used.
  */
-Result<Address> resolve(const std::string& text) noexcept;
+Result<Address> resolve(const std::string& text);
 
 /**
  * Resolves addresses without blocking. Each call for a name starts a lookup in a thread, and
@@ -32,7 +32,7 @@ Result<Address> resolve(const std::string& text) noexcept;
  */
 class AddressResolver {
  public:
-  Result<Address> tryResolve(const std::string& text) noexcept;
+  Result<Address> tryResolve(const std::string& text);
 
  private:
   struct Lookup;

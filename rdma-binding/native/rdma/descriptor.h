@@ -9,8 +9,8 @@ namespace rdma {
 /** Owns a file descriptor. */
 class Descriptor {
  public:
-  Descriptor() noexcept = default;
-  explicit Descriptor(int value) noexcept : value_(value) {}
+  Descriptor() = default;
+  explicit Descriptor(int value) : value_(value) {}
   Descriptor(Descriptor&& other) noexcept : value_(std::exchange(other.value_, -1)) {}
   Descriptor& operator=(Descriptor&& other) noexcept {
     std::swap(value_, other.value_);
@@ -20,8 +20,8 @@ class Descriptor {
     if (value_ >= 0) ::close(value_);
   }
 
-  int get() const noexcept { return value_; }
-  explicit operator bool() const noexcept { return value_ >= 0; }
+  int get() const { return value_; }
+  explicit operator bool() const { return value_ >= 0; }
 
  private:
   int value_ = -1;

@@ -5,7 +5,7 @@
 
 namespace rdma {
 
-bool Mirror::open(uint64_t bytes) noexcept {
+bool Mirror::open(uint64_t bytes) {
   const uint64_t cells = (bytes + cellBytes - 1) / cellBytes;
   if (memory_ || bytes == 0 || cells >= end - snapshotsMax) return false;
   memory_ = Pages(bytes);
@@ -17,7 +17,7 @@ bool Mirror::open(uint64_t bytes) noexcept {
   return true;
 }
 
-bool Mirror::write(uint64_t offset, std::span<const std::byte> bytes) noexcept {
+bool Mirror::write(uint64_t offset, std::span<const std::byte> bytes) {
   if (bytes.empty() || bytes.size() > bytes_ || offset > bytes_ - bytes.size()) return false;
   if (hasNewMarks_ && bytes.size() >= largeWriteBytes) appendMarks();
   std::memcpy(memory_.get() + offset, bytes.data(), bytes.size());
@@ -30,13 +30,13 @@ bool Mirror::write(uint64_t offset, std::span<const std::byte> bytes) noexcept {
   return true;
 }
 
-void Mirror::publish(unsigned mark, uint64_t value) noexcept {
+void Mirror::publish(unsigned mark, uint64_t value) {
   marks_[mark] = value;
   hasNewMarks_ = true;
   if (cellsSinceSnapshot_ >= cellsPerSnapshot) appendMarks();
 }
 
-void Mirror::appendMarks() noexcept {
+void Mirror::appendMarks() {
   if (snapshotsAppended_ - snapshotsTaken_ == snapshotsMax) return;
   const auto snapshot = static_cast<uint32_t>(snapshotsAppended_++ % snapshotsMax);
   snapshots_[snapshot] = marks_;
@@ -45,7 +45,7 @@ void Mirror::appendMarks() noexcept {
   hasNewMarks_ = false;
 }
 
-Mirror::Piece Mirror::next(size_t bytesMax) noexcept {
+Mirror::Piece Mirror::next(size_t bytesMax) {
   if (first_ == end) {
     cellsSinceSnapshot_ = 0;
     if (!std::exchange(hasNewMarks_, false)) return {};
@@ -67,13 +67,13 @@ Mirror::Piece Mirror::next(size_t bytesMax) noexcept {
   return {Piece::bytes, offset, std::min<size_t>(length, bytes_ - offset), {}};
 }
 
-void Mirror::append(uint32_t node) noexcept {
+void Mirror::append(uint32_t node) {
   next_[node] = end;
   (first_ == end ? first_ : next_[last_]) = node;
   last_ = node;
 }
 
-uint32_t Mirror::take() noexcept {
+uint32_t Mirror::take() {
   const uint32_t node = first_;
   first_ = std::exchange(next_[node], 0);
   return node;

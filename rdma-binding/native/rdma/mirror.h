@@ -24,10 +24,10 @@ class Mirror {
   static constexpr size_t cellBytes = 64;
 
   /** Allocates the copy, all zeroes. To be called once. Returns false if memory is short. */
-  bool open(uint64_t bytes) noexcept;
+  bool open(uint64_t bytes);
   /** Returns false and changes nothing if the range is not inside the region. */
-  bool write(uint64_t offset, std::span<const std::byte> bytes) noexcept;
-  void publish(unsigned mark, uint64_t value) noexcept;
+  bool write(uint64_t offset, std::span<const std::byte> bytes);
+  void publish(unsigned mark, uint64_t value);
 
   /** The next data to send. Pieces must be sent in the order in which `next` returns them. */
   struct Piece {
@@ -40,11 +40,11 @@ class Mirror {
    * Removes and returns the next piece, of at most `bytesMax` bytes. `bytesMax` is at least
    * `cellBytes`.
    */
-  Piece next(size_t bytesMax) noexcept;
-  bool isEmpty() const noexcept { return first_ == end && !hasNewMarks_; }
+  Piece next(size_t bytesMax);
+  bool isEmpty() const { return first_ == end && !hasNewMarks_; }
 
   /** The copy. Its address does not change. */
-  std::span<std::byte> memory() const noexcept { return {memory_.get(), bytes_}; }
+  std::span<std::byte> memory() const { return {memory_.get(), bytes_}; }
 
  private:
   // A linked list of all unsent changes, in the order in which they are sent. Nodes 1 to `cells_`
@@ -60,9 +60,9 @@ class Mirror {
   /** They are also sent before a write of this size, which takes a while on a narrow link. */
   static constexpr size_t largeWriteBytes = 16 << 10;
 
-  void appendMarks() noexcept;
-  void append(uint32_t node) noexcept;
-  uint32_t take() noexcept;
+  void appendMarks();
+  void append(uint32_t node);
+  uint32_t take();
 
   Pages memory_;
   Pages nodes_;  // holds `next_`

@@ -19,9 +19,9 @@ namespace rdma {
 
 class Pages {
  public:
-  Pages() noexcept = default;
+  Pages() = default;
   /** The result is false if memory is short. */
-  explicit Pages(size_t bytes) noexcept {
+  explicit Pages(size_t bytes) {
     constexpr int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
     void* memory = ::mmap(nullptr, bytes + marginBytes, PROT_READ | PROT_WRITE, flags, -1, 0);
     if (memory == MAP_FAILED) return;
@@ -30,9 +30,9 @@ class Pages {
     ASAN_POISON_MEMORY_REGION(get() + bytes, marginBytes);
   }
 
-  explicit operator bool() const noexcept { return memory_ != nullptr; }
-  std::byte* get() const noexcept { return memory_.get(); }
-  std::span<std::byte> span() const noexcept { return {get(), memory_.get_deleter().bytes}; }
+  explicit operator bool() const { return memory_ != nullptr; }
+  std::byte* get() const { return memory_.get(); }
+  std::span<std::byte> span() const { return {get(), memory_.get_deleter().bytes}; }
 
  private:
   /** Unused, so that AddressSanitizer detects an access past the end. */
@@ -40,7 +40,7 @@ class Pages {
 
   struct Unmap {
     size_t bytes;
-    void operator()(std::byte* memory) const noexcept {
+    void operator()(std::byte* memory) const {
       ASAN_UNPOISON_MEMORY_REGION(memory + bytes, marginBytes);
       ::munmap(memory, bytes + marginBytes);
     }

@@ -20,13 +20,13 @@ using Bytes = std::span<const std::byte>;
 
 /** The memory of a value, as it is sent and hashed. */
 template <typename T>
-Bytes asBytes(const T& value) noexcept {
+Bytes asBytes(const T& value) {
   return std::as_bytes(std::span<const T, 1>(&value, 1));
 }
 
 /** Copies bytes into a value. Returns false if their number is wrong. */
 template <typename T>
-bool readValue(Bytes bytes, T& value) noexcept {
+bool readValue(Bytes bytes, T& value) {
   if (bytes.size() != sizeof value) return false;
   std::memcpy(static_cast<void*>(&value), bytes.data(), sizeof value);
   return true;
@@ -79,17 +79,17 @@ class Endpoint {
    * Readable when `receive` should be called: data has arrived, or the connection accepts more of
    * the data that waits.
    */
-  virtual int descriptor() const noexcept = 0;
+  virtual int descriptor() const = 0;
   /**
    * Processes one arrival. A message is copied to `into`, which holds `messageBytesMax`. After a
    * message, call it again even if the descriptor is not readable: more data may have arrived with
    * it.
    */
-  virtual Arrival receive(std::span<std::byte> into) noexcept = 0;
+  virtual Arrival receive(std::span<std::byte> into) = 0;
   /** Why `receive` has reported the end, if this provider knows more than that it has ended. */
-  virtual std::string whyEnded() const noexcept { return {}; }
+  virtual std::string whyEnded() const { return {}; }
   /** The message arrives after all earlier writes and marks. */
-  virtual Code send(std::span<const std::byte> message) noexcept = 0;
+  virtual Code send(std::span<const std::byte> message) = 0;
 
   /**
    * Encrypts everything that either side sends from here on. To be called once the peer has
@@ -97,93 +97,93 @@ class Endpoint {
    * `verbs`: NICs do not encrypt, so others on the network can read it, but changes fail the MAC.
    */
   virtual void protect(std::span<const std::byte, streamKeyBytes> /* sending */,
-                       std::span<const std::byte, streamKeyBytes> /* receiving */) noexcept {}
+                       std::span<const std::byte, streamKeyBytes> /* receiving */) {}
 
   /**
    * Grants the peer access to `bytes` of new, zeroed memory. To be called only for an authenticated
    * peer: until the first grant, a region offered by the peer is a violation.
    */
-  virtual Result<Region> grant(uint64_t bytes, Rights rights) noexcept = 0;
+  virtual Result<Region> grant(uint64_t bytes, Rights rights) = 0;
   /** Revokes all grants for good. Once it returns, the peer can neither change nor read a byte. */
-  virtual void fence() noexcept = 0;
+  virtual void fence() = 0;
 
   /**
    * Writes to a region of the peer. Writes arrive in order, and later calls do not tear them.
    * `bytes` must not be empty.
    */
-  virtual Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept = 0;
+  virtual Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) = 0;
   /**
    * Starts to copy 1 to `readBytesMax` bytes from a region of the peer, which may change meanwhile.
    * One read at a time: the next may start when `readResult` has returned the last one.
    */
-  virtual Code read(uint64_t key, uint64_t offset, size_t bytes) noexcept = 0;
+  virtual Code read(uint64_t key, uint64_t offset, size_t bytes) = 0;
   /**
    * The result of the last read, in private memory, until the next `read`. Empty while the read is
    * in progress.
    */
-  virtual std::span<const std::byte> readResult() const noexcept = 0;
+  virtual std::span<const std::byte> readResult() const = 0;
 
   /**
    * Sets a mark of a writable region of the peer. The peer sees the value only when it also sees
    * all earlier writes to that region. Of several values it may see only the last, so marks need no
    * queue and are never lost. Data for the first region is sent before data for the second.
    */
-  virtual Code publish(uint64_t key, unsigned mark, uint64_t value) noexcept = 0;
+  virtual Code publish(uint64_t key, unsigned mark, uint64_t value) = 0;
   /** A mark that the peer set in a local region: any value at all if the peer is Byzantine. */
-  virtual uint64_t readMark(const Region& region, unsigned mark) const noexcept = 0;
+  virtual uint64_t readMark(const Region& region, unsigned mark) const = 0;
 
   /**
    * `setSleeping(true)` announces that this side is about to wait for `descriptor`. Check all marks
    * once more after the call; then no wake-up of the peer is lost. Call `setSleeping(false)` after
    * waking.
    */
-  virtual void setSleeping(bool asleep) noexcept = 0;
+  virtual void setSleeping(bool asleep) = 0;
   /**
    * While this is on, `descriptor` need not become readable for what `poll` finds. Call `poll` once
    * more after turning it off.
    */
-  virtual void setPolling(bool /* isPolling */) noexcept {}
+  virtual void setPolling(bool /* isPolling */) {}
   /**
    * Takes in marks that have arrived without a wake-up. Returns true if `receive` has a message or
    * the end of the connection to report. Only `verbs` has to look for them.
    */
-  virtual bool poll() noexcept { return false; }
+  virtual bool poll() { return false; }
   /**
    * Wakes the peer if it sleeps, and is cheap if it does not. Also sends waiting data, as far as
    * the connection accepts it. Returns false if the wake-up could not be sent: try again.
    */
-  virtual bool wake() noexcept = 0;
+  virtual bool wake() = 0;
   /**
    * To be called at the end of each turn: sends waiting data like `wake`, without waking the peer.
    */
-  virtual void flush() noexcept = 0;
+  virtual void flush() = 0;
   /** True while writes to this region of the peer wait for the connection. Only `tcp` tells. */
-  virtual bool hasUnsent(uint64_t /* key */) noexcept { return false; }
+  virtual bool hasUnsent(uint64_t /* key */) { return false; }
 };
 
 class Listener {
  public:
   virtual ~Listener() = default;
-  virtual int descriptor() const noexcept = 0;
+  virtual int descriptor() const = 0;
   /**
    * Returns the next incoming connection, or null if there is none. The failure `peerGone` concerns
    * only one connection. After the failure `nicRemoved` no more will come.
    */
-  virtual Result<std::unique_ptr<Endpoint>> accept() noexcept = 0;
+  virtual Result<std::unique_ptr<Endpoint>> accept() = 0;
   /** False if peers can no longer reach this listener. */
-  virtual bool isReachable() const noexcept { return true; }
+  virtual bool isReachable() const { return true; }
 };
 
 class Provider {
  public:
   virtual ~Provider() = default;
-  virtual Result<std::unique_ptr<Listener>> listen(const std::string& address) noexcept = 0;
-  virtual Result<std::unique_ptr<Endpoint>> connect(const std::string& address) noexcept = 0;
+  virtual Result<std::unique_ptr<Listener>> listen(const std::string& address) = 0;
+  virtual Result<std::unique_ptr<Endpoint>> connect(const std::string& address) = 0;
   /**
    * Takes over a connection that another listener accepted, with the bytes that it has read from
    * it. Only `tcp` can.
    */
-  virtual Result<std::unique_ptr<Endpoint>> adopt(Descriptor, std::span<const std::byte>) noexcept {
+  virtual Result<std::unique_ptr<Endpoint>> adopt(Descriptor, std::span<const std::byte>) {
     return Failure{Code::badArgument, "this provider takes over no connections"};
   }
 };
@@ -196,6 +196,6 @@ struct NicSettings {
 
 /** Opens a provider by its name, or returns the reason why it is not available. */
 Result<std::unique_ptr<Provider>> openProvider(const std::string& name,
-                                               NicSettings settings = {}) noexcept;
+                                               NicSettings settings = {});
 
 }  // namespace rdma

@@ -14,13 +14,13 @@ template <typename Entry>
 class RegionTable {
  public:
   /** True if there is room for this region, and its size and rights are valid. */
-  bool admits(const RegionToken& token) const noexcept {
+  bool admits(const RegionToken& token) const {
     const bool isKnown = token.rights == Rights::write || token.rights == Rights::read;
     return isKnown && token.bytes > 0 && token.bytes <= regionBytesMax && count_ < regionsMax;
   }
 
   /** A token with a random key, for a local region that may be added next. */
-  Result<RegionToken> makeToken(uint64_t bytes, Rights rights) const noexcept {
+  Result<RegionToken> makeToken(uint64_t bytes, Rights rights) const {
     RegionToken token{0, bytes, rights};
     if (!admits(token)) {
       return Failure{Code::badArgument, "invalid region size, or too many regions"};
@@ -32,13 +32,13 @@ class RegionTable {
   }
 
   /** The caller has checked `admits`, and fills the rest of the entry. */
-  Entry& add(const RegionToken& token) noexcept {
+  Entry& add(const RegionToken& token) {
     entries_[count_].token = token;
     return entries_[count_++];
   }
 
   /** Null unless the region has this key and these rights, and contains the range. */
-  Entry* find(uint64_t key, Rights rights, uint64_t offset = 0, uint64_t bytes = 0) noexcept {
+  Entry* find(uint64_t key, Rights rights, uint64_t offset = 0, uint64_t bytes = 0) {
     for (Entry& entry : all()) {
       const RegionToken& token = entry.token;
       if (token.key != key || token.rights != rights) continue;
@@ -49,7 +49,7 @@ class RegionTable {
   }
 
   /** `Endpoint::publish`, for entries with a `mirror`. */
-  Code publish(uint64_t key, unsigned mark, uint64_t value) noexcept {
+  Code publish(uint64_t key, unsigned mark, uint64_t value) {
     if (mark >= marksMax) return Code::badArgument;
     Entry* entry = find(key, Rights::write);
     if (entry == nullptr) return Code::accessDenied;
@@ -58,7 +58,7 @@ class RegionTable {
   }
 
   /** `Endpoint::readMark`, for entries with `memory` and `marks`. */
-  uint64_t readMark(const Region& region, unsigned mark) const noexcept {
+  uint64_t readMark(const Region& region, unsigned mark) const {
     for (const Entry& entry : all()) {
       if (entry.memory.get() == region.memory && mark < marksMax) return entry.marks[mark];
     }
@@ -66,9 +66,9 @@ class RegionTable {
   }
 
   /** In the order in which they were added. */
-  std::span<Entry> all() noexcept { return {entries_.data(), count_}; }
-  std::span<const Entry> all() const noexcept { return {entries_.data(), count_}; }
-  bool isEmpty() const noexcept { return count_ == 0; }
+  std::span<Entry> all() { return {entries_.data(), count_}; }
+  std::span<const Entry> all() const { return {entries_.data(), count_}; }
+  bool isEmpty() const { return count_ == 0; }
 
  private:
   std::array<Entry, regionsMax> entries_;

@@ -24,7 +24,7 @@ enum class Code : uint8_t {
   system,
 };
 
-constexpr const char* nameOf(Code code) noexcept {
+constexpr const char* nameOf(Code code) {
   constexpr const char* names[] = {
       "RDMA_OK",        "RDMA_BAD_ARGUMENT", "RDMA_ACCESS_DENIED", "RDMA_NO_SLOT", "RDMA_TOO_LONG",
       "RDMA_PEER_GONE", "RDMA_IN_USE",       "RDMA_CARD_GONE",     "RDMA_SYSTEM"};
@@ -38,21 +38,21 @@ struct Failure {
 };
 
 /** Describes the system call that just failed, by errno. */
-inline Failure systemFailure(const std::string& action) noexcept {
+inline Failure systemFailure(const std::string& action) {
   return {Code::system, "cannot " + action + ": " + std::strerror(errno)};
 }
 
 template <typename T>
 class [[nodiscard]] Result {
  public:
-  Result(std::convertible_to<T> auto value) noexcept : state_(T(std::move(value))) {}
-  Result(Failure failure) noexcept : state_(std::move(failure)) {}
+  Result(std::convertible_to<T> auto value) : state_(T(std::move(value))) {}
+  Result(Failure failure) : state_(std::move(failure)) {}
 
-  explicit operator bool() const noexcept { return state_.index() == 0; }
-  T& operator*() noexcept { return *std::get_if<0>(&state_); }
-  T* operator->() noexcept { return std::get_if<0>(&state_); }
-  const T* operator->() const noexcept { return std::get_if<0>(&state_); }
-  const Failure& failure() const noexcept { return *std::get_if<1>(&state_); }
+  explicit operator bool() const { return state_.index() == 0; }
+  T& operator*() { return *std::get_if<0>(&state_); }
+  T* operator->() { return std::get_if<0>(&state_); }
+  const T* operator->() const { return std::get_if<0>(&state_); }
+  const Failure& failure() const { return *std::get_if<1>(&state_); }
 
  private:
   std::variant<T, Failure> state_;

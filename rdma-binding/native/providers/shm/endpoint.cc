@@ -18,14 +18,14 @@ constexpr size_t marksBytes = 4096;
 constexpr size_t markStride = 64;
 constexpr unsigned sleepMark = marksMax;
 
-size_t marksHeaderBytes(Rights rights) noexcept { return rights == Rights::write ? marksBytes : 0; }
+size_t marksHeaderBytes(Rights rights) { return rights == Rights::write ? marksBytes : 0; }
 
-uint64_t* markAt(std::byte* region, unsigned mark) noexcept {
+uint64_t* markAt(std::byte* region, unsigned mark) {
   return reinterpret_cast<uint64_t*>(region - marksBytes + mark * markStride);
 }
 
 /** The sleep mark is in the first writable region. Null if there is none. */
-uint64_t* sleepMarkIn(const auto& regions) noexcept {
+uint64_t* sleepMarkIn(const auto& regions) {
   for (const auto& [token, segment] : regions.all()) {
     if (token.rights == Rights::write) return markAt(segment.memory() + marksBytes, sleepMark);
   }
@@ -34,7 +34,7 @@ uint64_t* sleepMarkIn(const auto& regions) noexcept {
 
 }  // namespace
 
-Arrival ShmEndpoint::receive(std::span<std::byte> into) noexcept {
+Arrival ShmEndpoint::receive(std::span<std::byte> into) {
   std::byte kind{};
   iovec parts[2] = {{&kind, 1}, {into.data(), into.size()}};
   alignas(cmsghdr) char control[CMSG_SPACE(sizeof(int))];
@@ -69,7 +69,7 @@ Arrival ShmEndpoint::receive(std::span<std::byte> into) noexcept {
   return {Arrival::violation};
 }
 
-Arrival ShmEndpoint::attachRegion(Bytes packet, Descriptor descriptor) noexcept {
+Arrival ShmEndpoint::attachRegion(Bytes packet, Descriptor descriptor) {
   RegionToken token;
   if (!descriptor || !readValue(packet, token)) return {Arrival::violation};
   if (!remoteRegions_.admits(token)) return {Arrival::violation};
@@ -80,14 +80,14 @@ Arrival ShmEndpoint::attachRegion(Bytes packet, Descriptor descriptor) noexcept 
   return {Arrival::nothing};
 }
 
-Code ShmEndpoint::send(std::span<const std::byte> message) noexcept {
+Code ShmEndpoint::send(std::span<const std::byte> message) {
   if (message.empty()) return Code::badArgument;
   if (message.size() > messageBytesMax) return Code::tooLong;
   return sendPacket(messagePacket, message);
 }
 
 /** The peer also gets the descriptor, if there is one. */
-Code ShmEndpoint::sendPacket(std::byte kind, Bytes body, int descriptor) noexcept {
+Code ShmEndpoint::sendPacket(std::byte kind, Bytes body, int descriptor) {
   iovec parts[2] = {{&kind, 1}, {const_cast<std::byte*>(body.data()), body.size()}};
   alignas(cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {};
   msghdr header{};
@@ -106,7 +106,7 @@ Code ShmEndpoint::sendPacket(std::byte kind, Bytes body, int descriptor) noexcep
   return errno == EAGAIN || errno == ENOBUFS || errno == ENOMEM ? Code::noSlot : Code::peerGone;
 }
 
-Result<Region> ShmEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
+Result<Region> ShmEndpoint::grant(uint64_t bytes, Rights rights) {
   Result<RegionToken> made = localRegions_.makeToken(bytes, rights);
   if (!made) return made.failure();
   RegionToken& token = *made;
@@ -119,17 +119,17 @@ Result<Region> ShmEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
   return Region{token, memory};
 }
 
-void ShmEndpoint::fence() noexcept {
+void ShmEndpoint::fence() {
   for (SharedRegion& shared : localRegions_.all()) shared.segment.detach();
 }
 
 std::byte* ShmEndpoint::locate(uint64_t key, Rights rights, uint64_t offset,
-                               size_t bytes) noexcept {
+                               size_t bytes) {
   const SharedRegion* region = remoteRegions_.find(key, rights, offset, bytes);
   return region == nullptr ? nullptr : region->segment.memory() + marksHeaderBytes(rights) + offset;
 }
 
-Code ShmEndpoint::write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept {
+Code ShmEndpoint::write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) {
   if (bytes.empty()) return Code::badArgument;
   std::byte* target = locate(key, Rights::write, offset, bytes.size());
   if (target == nullptr) return Code::accessDenied;
@@ -137,7 +137,7 @@ Code ShmEndpoint::write(uint64_t key, uint64_t offset, std::span<const std::byte
   return Code::ok;
 }
 
-Code ShmEndpoint::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {
+Code ShmEndpoint::read(uint64_t key, uint64_t offset, size_t bytes) {
   if (bytes == 0 || bytes > readBytesMax) return Code::badArgument;
   const std::byte* source = locate(key, Rights::read, offset, bytes);
   if (source == nullptr) return Code::accessDenied;
@@ -145,7 +145,7 @@ Code ShmEndpoint::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {
   return Code::ok;
 }
 
-Code ShmEndpoint::publish(uint64_t key, unsigned mark, uint64_t value) noexcept {
+Code ShmEndpoint::publish(uint64_t key, unsigned mark, uint64_t value) {
   if (mark >= marksMax) return Code::badArgument;
   std::byte* region = locate(key, Rights::write, 0, 0);
   if (region == nullptr) return Code::accessDenied;
@@ -153,7 +153,7 @@ Code ShmEndpoint::publish(uint64_t key, unsigned mark, uint64_t value) noexcept 
   return Code::ok;
 }
 
-uint64_t ShmEndpoint::readMark(const Region& region, unsigned mark) const noexcept {
+uint64_t ShmEndpoint::readMark(const Region& region, unsigned mark) const {
   if (region.token.rights != Rights::write || mark >= marksMax) return 0;
   return __atomic_load_n(markAt(region.memory, mark), __ATOMIC_ACQUIRE);
 }
@@ -161,7 +161,7 @@ uint64_t ShmEndpoint::readMark(const Region& region, unsigned mark) const noexce
 // Sleeper: store the sleep mark, fence, read the marks. Waker: store marks, fence, read the sleep
 // mark. Whatever the timing, one of the two sees the store of the other (Dekker's algorithm), so no
 // wake-up is lost.
-void ShmEndpoint::setSleeping(bool asleep) noexcept {
+void ShmEndpoint::setSleeping(bool asleep) {
   if (uint64_t* mark = sleepMarkIn(remoteRegions_)) {
     if (asleep != (sleeps_ % 2 == 1)) ++sleeps_;
     __atomic_store_n(mark, sleeps_, __ATOMIC_RELEASE);
@@ -169,7 +169,7 @@ void ShmEndpoint::setSleeping(bool asleep) noexcept {
   if (asleep) __atomic_thread_fence(__ATOMIC_SEQ_CST);
 }
 
-bool ShmEndpoint::wake() noexcept {
+bool ShmEndpoint::wake() {
   __atomic_thread_fence(__ATOMIC_SEQ_CST);
   const uint64_t* mark = sleepMarkIn(localRegions_);
   if (mark == nullptr) return true;

@@ -11,21 +11,21 @@ namespace rdma::shm {
 
 class ShmEndpoint final : public Endpoint {
  public:
-  explicit ShmEndpoint(Descriptor socket) noexcept : socket_(std::move(socket)) {}
+  explicit ShmEndpoint(Descriptor socket) : socket_(std::move(socket)) {}
 
-  int descriptor() const noexcept override { return socket_.get(); }
-  Arrival receive(std::span<std::byte> into) noexcept override;
-  Code send(std::span<const std::byte> message) noexcept override;
-  Result<Region> grant(uint64_t bytes, Rights rights) noexcept override;
-  void fence() noexcept override;
-  Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept override;
-  Code read(uint64_t key, uint64_t offset, size_t bytes) noexcept override;
-  std::span<const std::byte> readResult() const noexcept override { return readBuffer_; }
-  Code publish(uint64_t key, unsigned mark, uint64_t value) noexcept override;
-  uint64_t readMark(const Region& region, unsigned mark) const noexcept override;
-  void setSleeping(bool asleep) noexcept override;
-  bool wake() noexcept override;
-  void flush() noexcept override {}
+  int descriptor() const override { return socket_.get(); }
+  Arrival receive(std::span<std::byte> into) override;
+  Code send(std::span<const std::byte> message) override;
+  Result<Region> grant(uint64_t bytes, Rights rights) override;
+  void fence() override;
+  Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) override;
+  Code read(uint64_t key, uint64_t offset, size_t bytes) override;
+  std::span<const std::byte> readResult() const override { return readBuffer_; }
+  Code publish(uint64_t key, unsigned mark, uint64_t value) override;
+  uint64_t readMark(const Region& region, unsigned mark) const override;
+  void setSleeping(bool asleep) override;
+  bool wake() override;
+  void flush() override {}
 
  private:
   struct SharedRegion {
@@ -33,9 +33,9 @@ class ShmEndpoint final : public Endpoint {
     Segment segment;
   };
 
-  Code sendPacket(std::byte kind, Bytes body, int descriptor = -1) noexcept;
-  Arrival attachRegion(Bytes packet, Descriptor descriptor) noexcept;
-  std::byte* locate(uint64_t key, Rights rights, uint64_t offset, size_t bytes) noexcept;
+  Code sendPacket(std::byte kind, Bytes body, int descriptor = -1);
+  Arrival attachRegion(Bytes packet, Descriptor descriptor);
+  std::byte* locate(uint64_t key, Rights rights, uint64_t offset, size_t bytes);
 
   Descriptor socket_;
   RegionTable<SharedRegion> localRegions_;

@@ -16,7 +16,7 @@ namespace {
  * The name of a further channel's socket is longer than that in the settings. So a path that is
  * too long leads through `folder`, which must stay open while the address is used.
  */
-Result<sockaddr_un> addressOf(const std::string& path, Descriptor& folder) noexcept {
+Result<sockaddr_un> addressOf(const std::string& path, Descriptor& folder) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   const size_t nameAt = path.rfind('/') + 1;
@@ -32,7 +32,7 @@ Result<sockaddr_un> addressOf(const std::string& path, Descriptor& folder) noexc
   return address;
 }
 
-const sockaddr* asSockaddr(const sockaddr_un& address) noexcept {
+const sockaddr* asSockaddr(const sockaddr_un& address) {
   return reinterpret_cast<const sockaddr*>(&address);
 }
 
@@ -40,7 +40,7 @@ const sockaddr* asSockaddr(const sockaddr_un& address) noexcept {
  * True if this is the socket file of a process that was killed. Only a live process accepts
  * connections.
  */
-bool isStale(const sockaddr_un& address) noexcept {
+bool isStale(const sockaddr_un& address) {
   struct stat status;
   if (::lstat(address.sun_path, &status) != 0 || !S_ISSOCK(status.st_mode)) return false;
   Result<Descriptor> probe = openSocket(AF_UNIX, SOCK_SEQPACKET);
@@ -49,25 +49,25 @@ bool isStale(const sockaddr_un& address) noexcept {
 }
 
 /** The inode number of the file; 0 if there is none. */
-ino_t inodeOf(const std::string& path) noexcept {
+ino_t inodeOf(const std::string& path) {
   struct stat status;
   return ::lstat(path.c_str(), &status) == 0 ? status.st_ino : 0;
 }
 
 class ShmListener final : public Listener {
  public:
-  ShmListener(Descriptor socket, std::string path, ino_t inode) noexcept
+  ShmListener(Descriptor socket, std::string path, ino_t inode)
       : socket_(std::move(socket)), path_(std::move(path)), inode_(inode) {}
   ~ShmListener() override {
     if (isReachable()) ::unlink(path_.c_str());
   }
 
   /** False if the socket file was removed or replaced, for example when /tmp was cleaned. */
-  bool isReachable() const noexcept override { return inode_ != 0 && inodeOf(path_) == inode_; }
+  bool isReachable() const override { return inode_ != 0 && inodeOf(path_) == inode_; }
 
-  int descriptor() const noexcept override { return socket_.get(); }
+  int descriptor() const override { return socket_.get(); }
 
-  Result<std::unique_ptr<Endpoint>> accept() noexcept override {
+  Result<std::unique_ptr<Endpoint>> accept() override {
     const int value = ::accept4(socket_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (value >= 0) return std::make_unique<ShmEndpoint>(Descriptor(value));
     const bool none = errno == EAGAIN || errno == EINTR || errno == ECONNABORTED;
@@ -83,7 +83,7 @@ class ShmListener final : public Listener {
 
 class ShmProvider final : public Provider {
  public:
-  Result<std::unique_ptr<Endpoint>> connect(const std::string& path) noexcept override {
+  Result<std::unique_ptr<Endpoint>> connect(const std::string& path) override {
     Descriptor folder;
     Result<sockaddr_un> address = addressOf(path, folder);
     if (!address) return address.failure();
@@ -95,7 +95,7 @@ class ShmProvider final : public Provider {
     return std::make_unique<ShmEndpoint>(std::move(*socket));
   }
 
-  Result<std::unique_ptr<Listener>> listen(const std::string& path) noexcept override {
+  Result<std::unique_ptr<Listener>> listen(const std::string& path) override {
     // Usually the folder exists, since several users share it. Cleaning /tmp may have removed it.
     ::mkdir(std::filesystem::path(path).parent_path().c_str(), 0700);
     Descriptor folder;
@@ -122,7 +122,7 @@ class ShmProvider final : public Provider {
 
 }  // namespace
 
-Result<std::unique_ptr<Provider>> open() noexcept {
+Result<std::unique_ptr<Provider>> open() {
   return std::make_unique<ShmProvider>();
 }
 

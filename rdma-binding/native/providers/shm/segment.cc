@@ -18,7 +18,7 @@ constexpr long tmpfsMagic = 0x01021994;
  * True if access to the memory cannot fail: it is sealed against shrinking, and does not consist of
  * huge pages, which can run out.
  */
-bool isSafe(int descriptor, size_t bytes) noexcept {
+bool isSafe(int descriptor, size_t bytes) {
   struct stat status;
   struct statfs system;
   const int seals = ::fcntl(descriptor, F_GET_SEALS);
@@ -29,9 +29,9 @@ bool isSafe(int descriptor, size_t bytes) noexcept {
 
 }  // namespace
 
-void Segment::Unmap::operator()(std::byte* memory) const noexcept { ::munmap(memory, bytes); }
+void Segment::Unmap::operator()(std::byte* memory) const { ::munmap(memory, bytes); }
 
-Result<Segment> Segment::map(Descriptor descriptor, size_t bytes, int protection) noexcept {
+Result<Segment> Segment::map(Descriptor descriptor, size_t bytes, int protection) {
   void* memory = ::mmap(nullptr, bytes, protection, MAP_SHARED, descriptor.get(), 0);
   if (memory == MAP_FAILED) return systemFailure("map shared memory");
   ::madvise(memory, bytes, MADV_DONTFORK);
@@ -41,7 +41,7 @@ Result<Segment> Segment::map(Descriptor descriptor, size_t bytes, int protection
   return segment;
 }
 
-Result<Segment> Segment::create(size_t bytes, Rights rights) noexcept {
+Result<Segment> Segment::create(size_t bytes, Rights rights) {
   int descriptor = ::memfd_create("verbatim", MFD_CLOEXEC | MFD_ALLOW_SEALING | noExecSeal);
   if (descriptor < 0) descriptor = ::memfd_create("verbatim", MFD_CLOEXEC | MFD_ALLOW_SEALING);
   if (descriptor < 0) return systemFailure("create shared memory");
@@ -57,7 +57,7 @@ Result<Segment> Segment::create(size_t bytes, Rights rights) noexcept {
   return mapped;
 }
 
-Result<Segment> Segment::adopt(Descriptor descriptor, size_t bytes, Rights rights) noexcept {
+Result<Segment> Segment::adopt(Descriptor descriptor, size_t bytes, Rights rights) {
   if (!isSafe(descriptor.get(), bytes)) {
     return Failure{Code::accessDenied, "the peer's memory is not sealed or has the wrong size"};
   }
@@ -65,7 +65,7 @@ Result<Segment> Segment::adopt(Descriptor descriptor, size_t bytes, Rights right
              rights == Rights::write ? PROT_READ | PROT_WRITE : PROT_READ);
 }
 
-void Segment::detach() noexcept {
+void Segment::detach() {
   if (memory_ == nullptr) return;
   const int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED | MAP_NORESERVE;
   const size_t bytes = memory_.get_deleter().bytes;

@@ -10,23 +10,23 @@ namespace rdma::shm {
 class Segment {
  public:
   /** Creates zeroed memory, which the peer may map with `rights` and no more. */
-  static Result<Segment> create(size_t bytes, Rights rights) noexcept;
+  static Result<Segment> create(size_t bytes, Rights rights);
   /** Maps memory that a peer sent. Fails unless it is sealed and has exactly this size. */
-  static Result<Segment> adopt(Descriptor descriptor, size_t bytes, Rights rights) noexcept;
+  static Result<Segment> adopt(Descriptor descriptor, size_t bytes, Rights rights);
 
   /** Replaces the shared memory by private zeroes, at the same addresses. */
-  void detach() noexcept;
+  void detach();
 
-  int descriptor() const noexcept { return descriptor_.get(); }
-  std::byte* memory() const noexcept { return memory_.get(); }
+  int descriptor() const { return descriptor_.get(); }
+  std::byte* memory() const { return memory_.get(); }
 
  private:
   struct Unmap {
     size_t bytes;
-    void operator()(std::byte* memory) const noexcept;
+    void operator()(std::byte* memory) const;
   };
 
-  static Result<Segment> map(Descriptor descriptor, size_t bytes, int protection) noexcept;
+  static Result<Segment> map(Descriptor descriptor, size_t bytes, int protection);
 
   Descriptor descriptor_;
   std::unique_ptr<std::byte, Unmap> memory_;

@@ -29,12 +29,12 @@ constexpr int sameUse = -1;
 
 }  // namespace
 
-bool Cipher::available() noexcept {
+bool Cipher::available() {
   return EVP_CIPHER_CTX_new && EVP_CIPHER_CTX_free && EVP_aes_128_gcm && EVP_CipherInit_ex &&
          EVP_CipherUpdate && EVP_CipherFinal_ex && EVP_CIPHER_CTX_ctrl;
 }
 
-Cipher::Cipher(std::span<const std::byte, 32> key, Use use) noexcept
+Cipher::Cipher(std::span<const std::byte, 32> key, Use use)
     : context_(EVP_CIPHER_CTX_new()) {
   // The first half of the key is the AES key. The nonces are derived from the second half, so that
   // they are as unpredictable.
@@ -50,7 +50,7 @@ Cipher::~Cipher() {
   ::explicit_bzero(salt_, sizeof salt_);
 }
 
-void Cipher::next() noexcept {
+void Cipher::next() {
   uint64_t low;
   std::byte nonce[sizeof salt_];
   std::memcpy(nonce, salt_, sizeof nonce);
@@ -60,13 +60,13 @@ void Cipher::next() noexcept {
   EVP_CipherInit_ex(context_, nullptr, nullptr, nullptr, nonce, sameUse);
 }
 
-bool Cipher::update(std::span<std::byte> bytes) noexcept {
+bool Cipher::update(std::span<std::byte> bytes) {
   int written = 0;
   return EVP_CipherUpdate(context_, bytes.data(), &written, bytes.data(),
                           static_cast<int>(bytes.size())) == 1;
 }
 
-void Cipher::seal(std::span<std::byte> record) noexcept {
+void Cipher::seal(std::span<std::byte> record) {
   int written = 0;
   next();
   update(record);
@@ -74,7 +74,7 @@ void Cipher::seal(std::span<std::byte> record) noexcept {
   EVP_CIPHER_CTX_ctrl(context_, getTag, sealBytes, record.data() + record.size());
 }
 
-bool Cipher::open(std::span<std::byte> record) noexcept {
+bool Cipher::open(std::span<std::byte> record) {
   if (record.size() < sealBytes) return false;
   const std::span<std::byte> seal = record.last(sealBytes);
   std::byte end[sealBytes];

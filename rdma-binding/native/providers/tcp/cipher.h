@@ -16,7 +16,7 @@ class Cipher {
  public:
   enum class Use : int { open, seal };
 
-  Cipher(std::span<const std::byte, 32> key, Use use) noexcept;
+  Cipher(std::span<const std::byte, 32> key, Use use);
   Cipher(const Cipher&) = delete;
   Cipher& operator=(const Cipher&) = delete;
   ~Cipher();
@@ -24,22 +24,22 @@ class Cipher {
   /**
    * Encrypts in place and appends the authentication tag (the seal), for which there must be room.
    */
-  void seal(std::span<std::byte> record) noexcept;
+  void seal(std::span<std::byte> record);
   /**
    * Decrypts in place; the last `sealBytes` are the seal. Returns false if a bit of the record or
    * its position among the records is not as it was sent.
    */
-  bool open(std::span<std::byte> record) noexcept;
+  bool open(std::span<std::byte> record);
 
   /**
    * False if the runtime does not export these functions. Nothing else in this file may be called
    * then.
    */
-  static bool available() noexcept;
+  static bool available();
 
  private:
-  void next() noexcept;
-  bool update(std::span<std::byte> bytes) noexcept;
+  void next();
+  bool update(std::span<std::byte> bytes);
 
   evp_cipher_ctx_st* context_;
   std::byte salt_[12];

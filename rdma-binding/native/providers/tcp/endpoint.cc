@@ -14,20 +14,20 @@ constexpr int sendsPerFlush = 8;
 
 }  // namespace
 
-TcpEndpoint::TcpEndpoint(Descriptor socket, bool connected) noexcept
+TcpEndpoint::TcpEndpoint(Descriptor socket, bool connected)
     : socket_(std::move(socket)), isWritable_(connected) {
   socket_.watchWritable(!connected);
 }
 
 void TcpEndpoint::protect(std::span<const std::byte, streamKeyBytes> sending,
-                          std::span<const std::byte, streamKeyBytes> receiving) noexcept {
+                          std::span<const std::byte, streamKeyBytes> receiving) {
   fillSocket();  // earlier frames are sent without encryption
   socket_.protect(sending, receiving);
 }
 
 // ── receiving ──
 
-Arrival TcpEndpoint::receive(std::span<std::byte> into) noexcept {
+Arrival TcpEndpoint::receive(std::span<std::byte> into) {
   isWritable_ = true;  // the socket may have room again: `flush` finds out
   Frame frame;
   Bytes body;
@@ -53,7 +53,7 @@ Arrival TcpEndpoint::receive(std::span<std::byte> into) noexcept {
   }
 }
 
-bool TcpEndpoint::handleFrame(const Frame& frame, Bytes body) noexcept {
+bool TcpEndpoint::handleFrame(const Frame& frame, Bytes body) {
   switch (frame.kind) {
     case Frame::write: {
       LocalRegion* region = findLocalRegion(frame, Rights::write, body.size());
@@ -86,11 +86,11 @@ bool TcpEndpoint::handleFrame(const Frame& frame, Bytes body) noexcept {
 }
 
 TcpEndpoint::LocalRegion* TcpEndpoint::findLocalRegion(const Frame& frame, Rights rights,
-                                                       uint64_t bytes) noexcept {
+                                                       uint64_t bytes) {
   return isFenced_ ? nullptr : localRegions_.find(frame.key, rights, frame.offset, bytes);
 }
 
-bool TcpEndpoint::addRemoteRegion(const Frame& frame, Rights rights) noexcept {
+bool TcpEndpoint::addRemoteRegion(const Frame& frame, Rights rights) {
   const RegionToken token{frame.key, frame.amount, rights};
   // Before the first local grant the peer is not authenticated.
   if (localRegions_.isEmpty() || !remoteRegions_.admits(token)) return false;
@@ -98,7 +98,7 @@ bool TcpEndpoint::addRemoteRegion(const Frame& frame, Rights rights) noexcept {
   return rights == Rights::read || region.mirror.open(token.bytes);
 }
 
-bool TcpEndpoint::appendReadData(Bytes part) noexcept {
+bool TcpEndpoint::appendReadData(Bytes part) {
   if (part.empty() || part.size() > readBuffer_.size() - readBytes_) return false;
   std::memcpy(&readBuffer_[readBytes_], part.data(), part.size());
   readBytes_ += part.size();
@@ -107,7 +107,7 @@ bool TcpEndpoint::appendReadData(Bytes part) noexcept {
 
 // ── local regions ──
 
-Result<Region> TcpEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
+Result<Region> TcpEndpoint::grant(uint64_t bytes, Rights rights) {
   Result<RegionToken> made = localRegions_.makeToken(bytes, rights);
   if (!made) return made.failure();
   const RegionToken& token = *made;
@@ -118,7 +118,7 @@ Result<Region> TcpEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
   return Region{token, region.memory.get()};
 }
 
-void TcpEndpoint::fence() noexcept {
+void TcpEndpoint::fence() {
   isFenced_ = true;
   peerRead_ = {};
   for (LocalRegion& region : localRegions_.all()) region.marks = {};
@@ -126,7 +126,7 @@ void TcpEndpoint::fence() noexcept {
 
 // ── remote regions ──
 
-Code TcpEndpoint::send(std::span<const std::byte> message) noexcept {
+Code TcpEndpoint::send(std::span<const std::byte> message) {
   if (message.empty()) return Code::badArgument;
   if (message.size() > messageBytesMax) return Code::tooLong;
   isWritable_ = true;  // messages are few: try to send each of them at once
@@ -137,13 +137,13 @@ Code TcpEndpoint::send(std::span<const std::byte> message) noexcept {
   return Code::ok;
 }
 
-Code TcpEndpoint::write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept {
+Code TcpEndpoint::write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) {
   if (bytes.empty()) return Code::badArgument;
   RemoteRegion* region = remoteRegions_.find(key, Rights::write);
   return region != nullptr && region->mirror.write(offset, bytes) ? Code::ok : Code::accessDenied;
 }
 
-Code TcpEndpoint::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {
+Code TcpEndpoint::read(uint64_t key, uint64_t offset, size_t bytes) {
   if (bytes == 0 || bytes > readBytesMax) return Code::badArgument;
   if (remoteRegions_.find(key, Rights::read, offset, bytes) == nullptr) return Code::accessDenied;
   // The peer treats a second read at the same time as a violation.
@@ -154,24 +154,24 @@ Code TcpEndpoint::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {
   return Code::ok;
 }
 
-std::span<const std::byte> TcpEndpoint::readResult() const noexcept {
+std::span<const std::byte> TcpEndpoint::readResult() const {
   return readBytes_ == readBuffer_.size() ? Bytes(readBuffer_) : Bytes();
 }
 
 // ── sending ──
 
-bool TcpEndpoint::wake() noexcept {
+bool TcpEndpoint::wake() {
   flush();
   return true;
 }
 
-void TcpEndpoint::flush() noexcept {
+void TcpEndpoint::flush() {
   for (int sends = 0; isWritable_ && fillSocket(); ++sends)
     isWritable_ = socket_.send() && sends < sendsPerFlush;
   socket_.watchWritable(!isWritable_);
 }
 
-bool TcpEndpoint::hasUnsent(uint64_t key) noexcept {
+bool TcpEndpoint::hasUnsent(uint64_t key) {
   const RemoteRegion* region = remoteRegions_.find(key, Rights::write);
   return region != nullptr && !region->mirror.isEmpty();
 }
@@ -179,7 +179,7 @@ bool TcpEndpoint::hasUnsent(uint64_t key) noexcept {
 /**
  * Moves waiting frames into the buffer of the socket, as many as fit. Returns false if it is empty.
  */
-bool TcpEndpoint::fillSocket() noexcept {
+bool TcpEndpoint::fillSocket() {
   while (socket_.availableBytes() > 0) {
     if (announced_ < localRegions_.all().size()) {
       const RegionToken& token = localRegions_.all()[announced_++].token;
@@ -202,13 +202,13 @@ bool TcpEndpoint::fillSocket() noexcept {
  * Alternates between read responses and writes: a vote waits for one record of a response and not
  * for all of it.
  */
-bool TcpEndpoint::fillRoundRobin() noexcept {
+bool TcpEndpoint::fillRoundRobin() {
   isReadersTurn_ = !isReadersTurn_;
   return isReadersTurn_ ? fillReadResponse() || fillFromMirrors()
                         : fillFromMirrors() || fillReadResponse();
 }
 
-bool TcpEndpoint::fillReadResponse() noexcept {
+bool TcpEndpoint::fillReadResponse() {
   if (peerRead_.remaining == 0) return false;
   const auto length =
       static_cast<uint32_t>(std::min<uint64_t>(socket_.availableBytes(), peerRead_.remaining));
@@ -218,7 +218,7 @@ bool TcpEndpoint::fillReadResponse() noexcept {
   return true;
 }
 
-bool TcpEndpoint::fillFromMirrors() noexcept {
+bool TcpEndpoint::fillFromMirrors() {
   for (auto& [token, mirror] : remoteRegions_.all()) {
     const Mirror::Piece piece = mirror.next(socket_.availableBytes());
     if (piece.kind == Mirror::Piece::nothing) continue;

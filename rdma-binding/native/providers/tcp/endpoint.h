@@ -14,32 +14,32 @@ namespace rdma::tcp {
 class TcpEndpoint final : public Endpoint {
  public:
   /** `connected`: false while the TCP connection is being established. */
-  TcpEndpoint(Descriptor socket, bool connected) noexcept;
+  TcpEndpoint(Descriptor socket, bool connected);
 
   /** Adds bytes that were read from the socket before. Returns false if there are too many. */
-  bool addReceived(Bytes bytes) noexcept { return socket_.addReceived(bytes); }
+  bool addReceived(Bytes bytes) { return socket_.addReceived(bytes); }
 
-  int descriptor() const noexcept override { return socket_.descriptor(); }
-  Arrival receive(std::span<std::byte> into) noexcept override;
-  Code send(std::span<const std::byte> message) noexcept override;
+  int descriptor() const override { return socket_.descriptor(); }
+  Arrival receive(std::span<std::byte> into) override;
+  Code send(std::span<const std::byte> message) override;
   void protect(std::span<const std::byte, streamKeyBytes> sending,
-               std::span<const std::byte, streamKeyBytes> receiving) noexcept override;
-  Result<Region> grant(uint64_t bytes, Rights rights) noexcept override;
-  void fence() noexcept override;
-  Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept override;
-  Code read(uint64_t key, uint64_t offset, size_t bytes) noexcept override;
-  std::span<const std::byte> readResult() const noexcept override;
-  Code publish(uint64_t key, unsigned mark, uint64_t value) noexcept override {
+               std::span<const std::byte, streamKeyBytes> receiving) override;
+  Result<Region> grant(uint64_t bytes, Rights rights) override;
+  void fence() override;
+  Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) override;
+  Code read(uint64_t key, uint64_t offset, size_t bytes) override;
+  std::span<const std::byte> readResult() const override;
+  Code publish(uint64_t key, unsigned mark, uint64_t value) override {
     return remoteRegions_.publish(key, mark, value);
   }
-  uint64_t readMark(const Region& region, unsigned mark) const noexcept override {
+  uint64_t readMark(const Region& region, unsigned mark) const override {
     return localRegions_.readMark(region, mark);
   }
   /** Does nothing: regions change only in `receive`, so no wake-up can be lost. */
-  void setSleeping(bool) noexcept override {}
-  bool wake() noexcept override;
-  void flush() noexcept override;
-  bool hasUnsent(uint64_t key) noexcept override;
+  void setSleeping(bool) override {}
+  bool wake() override;
+  void flush() override;
+  bool hasUnsent(uint64_t key) override;
 
  private:
   /** Local memory that was granted to the peer. */
@@ -60,15 +60,15 @@ class TcpEndpoint final : public Endpoint {
     uint64_t remaining = 0;
   };
 
-  LocalRegion* findLocalRegion(const Frame& frame, Rights rights, uint64_t bytes) noexcept;
+  LocalRegion* findLocalRegion(const Frame& frame, Rights rights, uint64_t bytes);
   /** Carries out a frame. Returns false if the peer may not send it. */
-  bool handleFrame(const Frame& frame, Bytes body) noexcept;
-  bool addRemoteRegion(const Frame& frame, Rights rights) noexcept;
-  bool appendReadData(Bytes part) noexcept;
-  bool fillSocket() noexcept;
-  bool fillRoundRobin() noexcept;
-  bool fillReadResponse() noexcept;
-  bool fillFromMirrors() noexcept;
+  bool handleFrame(const Frame& frame, Bytes body);
+  bool addRemoteRegion(const Frame& frame, Rights rights);
+  bool appendReadData(Bytes part);
+  bool fillSocket();
+  bool fillRoundRobin();
+  bool fillReadResponse();
+  bool fillFromMirrors();
 
   FramedSocket socket_;
   bool isWritable_;  // false after the socket was full, until it may have room again

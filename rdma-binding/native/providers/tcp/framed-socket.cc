@@ -31,7 +31,7 @@ constexpr size_t queuesPerAdaption = 8;
 
 }  // namespace
 
-FramedSocket::FramedSocket(Descriptor socket) noexcept
+FramedSocket::FramedSocket(Descriptor socket)
     : socket_(std::move(socket)),
       epoll_(::epoll_create1(EPOLL_CLOEXEC)),
       recordBytesMax_(plainRecordBytesMax),
@@ -42,7 +42,7 @@ FramedSocket::FramedSocket(Descriptor socket) noexcept
   ::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, socket_.get(), &event);
 }
 
-void FramedSocket::watchWritable(bool isEnabled) noexcept {
+void FramedSocket::watchWritable(bool isEnabled) {
   if (std::exchange(watchesWritable_, isEnabled) == isEnabled) return;
   epoll_event event{};
   event.events = isEnabled ? EPOLLIN | EPOLLOUT : EPOLLIN;
@@ -50,7 +50,7 @@ void FramedSocket::watchWritable(bool isEnabled) noexcept {
 }
 
 void FramedSocket::protect(std::span<const std::byte, 32> sending,
-                           std::span<const std::byte, 32> receiving) noexcept {
+                           std::span<const std::byte, 32> receiving) {
   if (recordStart_ != 0) seal();
   sealer_.emplace(sending, Cipher::Use::seal);
   opener_.emplace(receiving, Cipher::Use::open);
@@ -64,14 +64,14 @@ void FramedSocket::protect(std::span<const std::byte, 32> sending,
 
 // ── receiving ──
 
-bool FramedSocket::addReceived(Bytes bytes) noexcept {
+bool FramedSocket::addReceived(Bytes bytes) {
   if (bytes.size() > inBuffer_.size() - receivedBytes_) return false;
   if (!bytes.empty()) std::memcpy(inBuffer_.data() + receivedBytes_, bytes.data(), bytes.size());
   receivedBytes_ += bytes.size();
   return true;
 }
 
-bool FramedSocket::receive() noexcept {
+bool FramedSocket::receive() {
   receivedBytes_ -= parsedBytes_;
   std::memmove(inBuffer_.data(), inBuffer_.data() + std::exchange(parsedBytes_, 0), receivedBytes_);
   const ssize_t count = ::recv(socket_.get(), inBuffer_.data() + receivedBytes_,
@@ -80,7 +80,7 @@ bool FramedSocket::receive() noexcept {
   return count > 0 || (count < 0 && (errno == EAGAIN || errno == EINTR));
 }
 
-FramedSocket::Next FramedSocket::next(Frame& frame, Bytes& body) noexcept {
+FramedSocket::Next FramedSocket::next(Frame& frame, Bytes& body) {
   if (frames_.empty()) {
     Length length;
     const std::span<std::byte> waiting =
@@ -105,7 +105,7 @@ FramedSocket::Next FramedSocket::next(Frame& frame, Bytes& body) noexcept {
 
 // ── sending ──
 
-size_t FramedSocket::availableBytes() const noexcept {
+size_t FramedSocket::availableBytes() const {
   const size_t left = recordStart_ == 0 ? 0 : recordBytesMax_ - recordBytes();
   if (left >= plainRecordBytesMax) return left - sizeof(Frame);
   const size_t end = outEnd_ + overhead();
@@ -115,7 +115,7 @@ size_t FramedSocket::availableBytes() const noexcept {
   return hasRoom ? recordBytesMax_ - sizeof(Frame) : 0;
 }
 
-void FramedSocket::add(const Frame& frame, Bytes body) noexcept {
+void FramedSocket::add(const Frame& frame, Bytes body) {
   if (recordStart_ != 0 && recordBytes() + sizeof frame + body.size() > recordBytesMax_) seal();
   if (recordStart_ == 0) recordStart_ = outEnd_ += sizeof(Length);
   std::memcpy(&outBuffer_[outEnd_], &frame, sizeof frame);
@@ -124,7 +124,7 @@ void FramedSocket::add(const Frame& frame, Bytes body) noexcept {
   outEnd_ += body.size();
 }
 
-void FramedSocket::seal() noexcept {
+void FramedSocket::seal() {
   const std::span<std::byte> record = std::span(outBuffer_).subspan(recordStart_, recordBytes());
   const auto length = static_cast<Length>(record.size() + overhead());
   std::memcpy(&outBuffer_[recordStart_ - sizeof length], &length, sizeof length);
@@ -138,7 +138,7 @@ void FramedSocket::seal() noexcept {
  * would delay it by 0.3 s at 7 Mbit/s, and a single one would leave a fast connection idle between
  * two turns. So the queues follow the rate of the connection, as the kernel knows it.
  */
-void FramedSocket::adaptQueue() noexcept {
+void FramedSocket::adaptQueue() {
   sentSinceAdapting_ = 0;
   tcp_info info{};  // stays empty for the local socket of a TLS tunnel
   socklen_t size = sizeof info;
@@ -152,7 +152,7 @@ void FramedSocket::adaptQueue() noexcept {
   ::setsockopt(socket_.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsentBytesMax, sizeof(int));
 }
 
-bool FramedSocket::send() noexcept {
+bool FramedSocket::send() {
   if (recordStart_ != 0) seal();
   const bool isLarge = outEnd_ > sealedRecordBytesMax / 2;
   const size_t adaptionBytes = queuesPerAdaption * queuedRecordsMax_ * sealedSlotBytes;

@@ -32,46 +32,46 @@ static_assert(sizeof(Frame) == 32);
 
 class FramedSocket {
  public:
-  explicit FramedSocket(Descriptor socket) noexcept;
+  explicit FramedSocket(Descriptor socket);
 
   /** Readable when data has arrived, or when the socket has room and `watchWritable` is on. */
-  int descriptor() const noexcept { return epoll_.get(); }
-  void watchWritable(bool isEnabled) noexcept;
+  int descriptor() const { return epoll_.get(); }
+  void watchWritable(bool isEnabled);
   /** Encrypts all records from here on, in both directions. */
   void protect(std::span<const std::byte, 32> sending,
-               std::span<const std::byte, 32> receiving) noexcept;
-  bool isProtected() const noexcept { return opener_.has_value(); }
+               std::span<const std::byte, 32> receiving);
+  bool isProtected() const { return opener_.has_value(); }
 
   /**
    * Adds bytes that were read from the socket before, without this object. Returns false if there
    * are too many.
    */
-  bool addReceived(Bytes bytes) noexcept;
+  bool addReceived(Bytes bytes);
   /** Reads from the socket. Returns false if the connection has ended. */
-  bool receive() noexcept;
+  bool receive();
   enum class Next : uint8_t { frame, nothing, broken };
   /** Returns the next complete frame. Its body is a private copy, valid until `receive`. */
-  Next next(Frame& frame, Bytes& body) noexcept;
+  Next next(Frame& frame, Bytes& body);
 
   /** The longest body that `add` accepts: enough for a message, or 0. */
-  size_t availableBytes() const noexcept;
-  void add(const Frame& frame, Bytes body) noexcept;
-  bool isEmpty() const noexcept { return outEnd_ == 0; }
+  size_t availableBytes() const;
+  void add(const Frame& frame, Bytes body);
+  bool isEmpty() const { return outEnd_ == 0; }
   /** Sends the added frames. Returns false if the socket does not accept all of them now. */
-  bool send() noexcept;
+  bool send();
 
  private:
   /** Leaves new elements uncleared, so that the unused pages of a buffer take no memory. */
   template <typename T>
   struct UnclearedAllocator : std::allocator<T> {
-    void construct(T*) noexcept {}
+    void construct(T*) {}
   };
   using Buffer = std::vector<std::byte, UnclearedAllocator<std::byte>>;
 
-  void seal() noexcept;
-  void adaptQueue() noexcept;
-  size_t overhead() const noexcept { return isProtected() ? sealBytes : 0; }
-  size_t recordBytes() const noexcept { return outEnd_ - recordStart_; }
+  void seal();
+  void adaptQueue();
+  size_t overhead() const { return isProtected() ? sealBytes : 0; }
+  size_t recordBytes() const { return outEnd_ - recordStart_; }
 
   Descriptor socket_;
   Descriptor epoll_;

@@ -9,22 +9,22 @@ namespace rdma::tcp {
 
 namespace {
 
-void set(const Descriptor& socket, int level, int option, int value) noexcept {
+void set(const Descriptor& socket, int level, int option, int value) {
   ::setsockopt(socket.get(), level, option, &value, sizeof value);
 }
 
-std::unique_ptr<TcpEndpoint> endpointOver(Descriptor socket, bool connected) noexcept {
+std::unique_ptr<TcpEndpoint> endpointOver(Descriptor socket, bool connected) {
   set(socket, IPPROTO_TCP, TCP_NODELAY, 1);  // frames are already combined into records
   return std::make_unique<TcpEndpoint>(std::move(socket), connected);
 }
 
 class TcpListener final : public Listener {
  public:
-  explicit TcpListener(Descriptor socket) noexcept : socket_(std::move(socket)) {}
+  explicit TcpListener(Descriptor socket) : socket_(std::move(socket)) {}
 
-  int descriptor() const noexcept override { return socket_.get(); }
+  int descriptor() const override { return socket_.get(); }
 
-  Result<std::unique_ptr<Endpoint>> accept() noexcept override {
+  Result<std::unique_ptr<Endpoint>> accept() override {
     const int value = ::accept4(socket_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (value >= 0) return endpointOver(Descriptor(value), true);
     const bool isShort = errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM;
@@ -38,7 +38,7 @@ class TcpListener final : public Listener {
 
 class TcpProvider final : public Provider {
  public:
-  Result<std::unique_ptr<Endpoint>> connect(const std::string& text) noexcept override {
+  Result<std::unique_ptr<Endpoint>> connect(const std::string& text) override {
     Result<Address> address = resolver_.tryResolve(text);
     if (!address) return address.failure();
     Result<Descriptor> socket = openSocket(address->storage.ss_family, SOCK_STREAM);
@@ -49,7 +49,7 @@ class TcpProvider final : public Provider {
   }
 
   Result<std::unique_ptr<Endpoint>> adopt(
-      Descriptor socket, std::span<const std::byte> received) noexcept override {
+      Descriptor socket, std::span<const std::byte> received) override {
     std::unique_ptr<TcpEndpoint> endpoint = endpointOver(std::move(socket), true);
     if (!endpoint->addReceived(received)) {
       return Failure{Code::tooLong, "more bytes were read than an unauthenticated peer may send"};
@@ -57,7 +57,7 @@ class TcpProvider final : public Provider {
     return endpoint;
   }
 
-  Result<std::unique_ptr<Listener>> listen(const std::string& text) noexcept override {
+  Result<std::unique_ptr<Listener>> listen(const std::string& text) override {
     Result<Address> address = resolve(text);
     if (!address) return address.failure();
     Result<Descriptor> socket = openSocket(address->storage.ss_family, SOCK_STREAM);
@@ -74,7 +74,7 @@ class TcpProvider final : public Provider {
 
 }  // namespace
 
-Result<std::unique_ptr<Provider>> open() noexcept {
+Result<std::unique_ptr<Provider>> open() {
   if (Cipher::available()) return std::make_unique<TcpProvider>();
   return Failure{Code::system, "this runtime does not export OpenSSL's AES-GCM"};
 }

@@ -14,7 +14,7 @@ namespace {
 constexpr uint32_t defaultAckTimeoutMs = 67;
 
 /** A NIC takes the timeout as n in 4.096 µs × 2ⁿ. Rounds up. */
-uint8_t ackTimeoutExponent(uint32_t ms) noexcept {
+uint8_t ackTimeoutExponent(uint32_t ms) {
   uint8_t exponent = 1;
   while (exponent < 31 && (uint64_t{4096} << exponent) < uint64_t{ms} * 1'000'000) ++exponent;
   return exponent;
@@ -22,7 +22,7 @@ uint8_t ackTimeoutExponent(uint32_t ms) noexcept {
 
 }  // namespace
 
-std::string whyUnsupported(const ibv_device& nic) noexcept {
+std::string whyUnsupported(const ibv_device& nic) {
   if (nic.transport_type == IBV_TRANSPORT_IB) return {};
   // iWARP lets only the connecting side send first, needs remote write access to the target of a
   // read, and takes the TCP port of the fallback.
@@ -32,7 +32,7 @@ std::string whyUnsupported(const ibv_device& nic) noexcept {
   return std::string(nic.name) + kind + ": only RoCE and InfiniBand are supported";
 }
 
-ConnectionManager::ConnectionManager(const Library& verbs) noexcept
+ConnectionManager::ConnectionManager(const Library& verbs)
     : verbs_(verbs), channel_(verbs.rdma_create_event_channel()) {
   // A channel that blocks would stop the event loop.
   if (channel_ != nullptr && ::fcntl(channel_->fd, F_SETFL, O_NONBLOCK) != 0)
@@ -49,7 +49,7 @@ ConnectionManager::~ConnectionManager() {
   if (channel_ != nullptr) verbs_.rdma_destroy_event_channel(channel_);
 }
 
-Result<ConnectionManager> ConnectionManager::open(const Library& verbs) noexcept {
+Result<ConnectionManager> ConnectionManager::open(const Library& verbs) {
   ConnectionManager manager(verbs);
   if (manager.channel_ == nullptr ||
       verbs.rdma_create_id(manager.channel_, &manager.id_, nullptr, RDMA_PS_TCP) != 0) {
@@ -59,7 +59,7 @@ Result<ConnectionManager> ConnectionManager::open(const Library& verbs) noexcept
 }
 
 Result<ConnectionManager> ConnectionManager::adopt(const Library& verbs,
-                                                   rdma_cm_id* incoming) noexcept {
+                                                   rdma_cm_id* incoming) {
   ConnectionManager manager(verbs);
   if (manager.channel_ == nullptr || verbs.rdma_migrate_id(incoming, manager.channel_) != 0) {
     const Failure failure = systemFailure("take over an incoming connection");
@@ -70,7 +70,7 @@ Result<ConnectionManager> ConnectionManager::adopt(const Library& verbs,
   return manager;
 }
 
-Result<bool> ConnectionManager::configure(NicSettings settings) noexcept {
+Result<bool> ConnectionManager::configure(NicSettings settings) {
   const std::string reason = whyUnsupported(*id_->verbs->device);
   if (!reason.empty()) return Failure{Code::badArgument, reason};
   const auto set = [&](int option, uint8_t value) {
@@ -85,7 +85,7 @@ Result<bool> ConnectionManager::configure(NicSettings settings) noexcept {
   return true;
 }
 
-bool ConnectionManager::next(Event& event) noexcept {
+bool ConnectionManager::next(Event& event) {
   rdma_cm_event* pending;
   if (verbs_.rdma_get_cm_event(channel_, &pending) != 0) {
     if (errno == EAGAIN || errno == EINTR) return false;

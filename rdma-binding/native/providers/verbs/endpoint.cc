@@ -18,7 +18,7 @@ constexpr char lackOfMemory[] =
     "the NIC registers no more memory (the limit on locked memory may be too low)";
 
 /** The local address on the route to the peer, with port 0. */
-Address localAddressFor(const Address& remote) noexcept {
+Address localAddressFor(const Address& remote) {
   Address local;
   // Connecting a UDP socket sends nothing: it makes the kernel look up the route.
   const Descriptor socket(::socket(remote.storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
@@ -32,7 +32,7 @@ Address localAddressFor(const Address& remote) noexcept {
   return local;
 }
 
-rdma_conn_param connectionParameters() noexcept {
+rdma_conn_param connectionParameters() {
   rdma_conn_param parameters{};
   parameters.responder_resources = parameters.initiator_depth = 1;  // one read at a time
   parameters.retry_count = 7;
@@ -44,7 +44,7 @@ rdma_conn_param connectionParameters() noexcept {
 
 // ── connecting ──
 
-VerbsEndpoint::VerbsEndpoint(const Library& verbs, ConnectionManager manager) noexcept
+VerbsEndpoint::VerbsEndpoint(const Library& verbs, ConnectionManager manager)
     : verbs_(verbs),
       manager_(std::move(manager)),
       queuePair_(verbs),
@@ -56,7 +56,7 @@ VerbsEndpoint::VerbsEndpoint(const Library& verbs, ConnectionManager manager) no
  */
 VerbsEndpoint::~VerbsEndpoint() { queuePair_.close(); }
 
-Result<bool> VerbsEndpoint::open(NicSettings settings) noexcept {
+Result<bool> VerbsEndpoint::open(NicSettings settings) {
   const Result<bool> configured = manager_.configure(settings);
   if (!configured) return configured.failure();
   const Result<bool> opened = queuePair_.open(manager_.id());
@@ -73,7 +73,7 @@ Result<bool> VerbsEndpoint::open(NicSettings settings) noexcept {
 }
 
 Result<std::unique_ptr<Endpoint>> VerbsEndpoint::connect(const Library& verbs, NicSettings settings,
-                                                         Address address) noexcept {
+                                                         Address address) {
   Result<ConnectionManager> manager = ConnectionManager::open(verbs);
   if (!manager) return manager.failure();
   std::unique_ptr<VerbsEndpoint> endpoint(new VerbsEndpoint(verbs, std::move(*manager)));
@@ -92,7 +92,7 @@ Result<std::unique_ptr<Endpoint>> VerbsEndpoint::connect(const Library& verbs, N
 }
 
 Result<std::unique_ptr<Endpoint>> VerbsEndpoint::accept(const Library& verbs, NicSettings settings,
-                                                        rdma_cm_id* incoming) noexcept {
+                                                        rdma_cm_id* incoming) {
   Result<ConnectionManager> manager = ConnectionManager::adopt(verbs, incoming);
   if (!manager) return manager.failure();
   std::unique_ptr<VerbsEndpoint> endpoint(new VerbsEndpoint(verbs, std::move(*manager)));
@@ -103,7 +103,7 @@ Result<std::unique_ptr<Endpoint>> VerbsEndpoint::accept(const Library& verbs, Ni
   return endpoint;
 }
 
-Arrival::Kind VerbsEndpoint::handleConnectionEvent() noexcept {
+Arrival::Kind VerbsEndpoint::handleConnectionEvent() {
   ConnectionManager::Event event;
   if (!manager_.next(event)) return Arrival::nothing;
   rdma_cm_id* id = manager_.id();
@@ -133,7 +133,7 @@ Arrival::Kind VerbsEndpoint::handleConnectionEvent() noexcept {
 
 // ── receiving ──
 
-Arrival VerbsEndpoint::receive(std::span<std::byte> into) noexcept {
+Arrival VerbsEndpoint::receive(std::span<std::byte> into) {
   queuePair_.acknowledgeEvents();
   Arrival arrival{processFrames()};
   if (arrival.kind == Arrival::message) {
@@ -147,14 +147,14 @@ Arrival VerbsEndpoint::receive(std::span<std::byte> into) noexcept {
   return arrival.kind == Arrival::nothing ? Arrival{handleConnectionEvent()} : arrival;
 }
 
-bool VerbsEndpoint::poll() noexcept {
+bool VerbsEndpoint::poll() {
   // A message, a violation and a failure stay in the queue pair, where `receive` finds them again.
   const Arrival::Kind kind = processFrames();
   return kind != Arrival::nothing && kind != Arrival::woken;
 }
 
 /** Carries out frames, up to the next message. */
-Arrival::Kind VerbsEndpoint::processFrames() noexcept {
+Arrival::Kind VerbsEndpoint::processFrames() {
   for (Arrival::Kind result = Arrival::nothing;;) {
     switch (queuePair_.next()) {
       case QueuePair::Next::nothing:
@@ -175,7 +175,7 @@ Arrival::Kind VerbsEndpoint::processFrames() noexcept {
   }
 }
 
-bool VerbsEndpoint::handleFrame(uint64_t kind, std::span<const std::byte> body) noexcept {
+bool VerbsEndpoint::handleFrame(uint64_t kind, std::span<const std::byte> body) {
   RegionBody offer;
   MarksBody marks;
   switch (kind) {
@@ -197,7 +197,7 @@ bool VerbsEndpoint::handleFrame(uint64_t kind, std::span<const std::byte> body) 
 
 // ── local regions ──
 
-Result<Region> VerbsEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
+Result<Region> VerbsEndpoint::grant(uint64_t bytes, Rights rights) {
   Result<RegionToken> made = localRegions_.makeToken(bytes, rights);
   if (!made) return made.failure();
   const RegionToken& token = *made;
@@ -216,7 +216,7 @@ Result<Region> VerbsEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
   return Region{token, region.memory.get()};
 }
 
-void VerbsEndpoint::fence() noexcept {
+void VerbsEndpoint::fence() {
   isFenced_ = true;
   for (LocalRegion& region : localRegions_.all()) {
     // The NIC could still write to this memory: abort.
@@ -228,14 +228,14 @@ void VerbsEndpoint::fence() noexcept {
 // ── sending ──
 
 Code VerbsEndpoint::write(uint64_t key, uint64_t offset,
-                          std::span<const std::byte> bytes) noexcept {
+                          std::span<const std::byte> bytes) {
   const Code code = remoteRegions_.write(key, offset, bytes);
   // Without memory for the mirror the bytes are lost. The peer would take a mark for them as a lie.
   if (code == Code::system) queuePair_.fail(lackOfMemory);
   return code;
 }
 
-Code VerbsEndpoint::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {
+Code VerbsEndpoint::read(uint64_t key, uint64_t offset, size_t bytes) {
   const Code code = remoteRegions_.read(key, offset, bytes);
   if (code != Code::system) return code;
   // A lack of memory here is no fault of the peer, so the read ends as one does with its connection.
@@ -243,7 +243,7 @@ Code VerbsEndpoint::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {
   return Code::ok;
 }
 
-Code VerbsEndpoint::send(std::span<const std::byte> message) noexcept {
+Code VerbsEndpoint::send(std::span<const std::byte> message) {
   if (message.empty()) return Code::badArgument;
   if (message.size() > messageBytesMax) return Code::tooLong;
   flush();
@@ -253,30 +253,30 @@ Code VerbsEndpoint::send(std::span<const std::byte> message) noexcept {
   return Code::ok;
 }
 
-void VerbsEndpoint::add(Frame::Kind kind, std::span<const std::byte> body) noexcept {
+void VerbsEndpoint::add(Frame::Kind kind, std::span<const std::byte> body) {
   outbox_.push_back({kind, {body.begin(), body.end()}});
 }
 
-bool VerbsEndpoint::wake() noexcept {
+bool VerbsEndpoint::wake() {
   wakesPeer_ = true;
   flush();
   return true;
 }
 
-void VerbsEndpoint::flush() noexcept {
+void VerbsEndpoint::flush() {
   // Handles returned slots and marks. The event loop calls `receive` for messages and disconnects.
   processFrames();
   sendPending();
 }
 
-void VerbsEndpoint::sendPending() noexcept {
+void VerbsEndpoint::sendPending() {
   queuePair_.repostReceives();
   while (isConnected_ && queuePair_.hasRoom() && sendNext()) {
   }
 }
 
 /** Returns false if nothing waits to be sent. */
-bool VerbsEndpoint::sendNext() noexcept {
+bool VerbsEndpoint::sendNext() {
   if (remoteRegions_.sendNext(wakesPeer_)) return true;
   if (!outbox_.empty()) {
     const auto& [kind, body] = outbox_.front();

@@ -16,35 +16,35 @@ namespace rdma::verbs {
 class VerbsEndpoint final : public Endpoint {
  public:
   static Result<std::unique_ptr<Endpoint>> connect(const Library& verbs, NicSettings settings,
-                                                   Address address) noexcept;
+                                                   Address address);
   static Result<std::unique_ptr<Endpoint>> accept(const Library& verbs, NicSettings settings,
-                                                  rdma_cm_id* incoming) noexcept;
+                                                  rdma_cm_id* incoming);
 
   ~VerbsEndpoint() override;
 
-  int descriptor() const noexcept override { return events_.get(); }
-  Arrival receive(std::span<std::byte> into) noexcept override;
-  std::string whyEnded() const noexcept override { return queuePair_.whyEnded(); }
-  Code send(std::span<const std::byte> message) noexcept override;
-  Result<Region> grant(uint64_t bytes, Rights rights) noexcept override;
-  void fence() noexcept override;
-  Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept override;
-  Code read(uint64_t key, uint64_t offset, size_t bytes) noexcept override;
-  std::span<const std::byte> readResult() const noexcept override {
+  int descriptor() const override { return events_.get(); }
+  Arrival receive(std::span<std::byte> into) override;
+  std::string whyEnded() const override { return queuePair_.whyEnded(); }
+  Code send(std::span<const std::byte> message) override;
+  Result<Region> grant(uint64_t bytes, Rights rights) override;
+  void fence() override;
+  Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) override;
+  Code read(uint64_t key, uint64_t offset, size_t bytes) override;
+  std::span<const std::byte> readResult() const override {
     return remoteRegions_.readResult();
   }
-  Code publish(uint64_t key, unsigned mark, uint64_t value) noexcept override {
+  Code publish(uint64_t key, unsigned mark, uint64_t value) override {
     return remoteRegions_.publish(key, mark, value);
   }
-  uint64_t readMark(const Region& region, unsigned mark) const noexcept override {
+  uint64_t readMark(const Region& region, unsigned mark) const override {
     return localRegions_.readMark(region, mark);
   }
   /** Does nothing: an urgent frame makes the descriptor readable. */
-  void setSleeping(bool) noexcept override {}
-  void setPolling(bool isPolling) noexcept override { queuePair_.setPolled(isPolling); }
-  bool poll() noexcept override;
-  bool wake() noexcept override;
-  void flush() noexcept override;
+  void setSleeping(bool) override {}
+  void setPolling(bool isPolling) override { queuePair_.setPolled(isPolling); }
+  bool poll() override;
+  bool wake() override;
+  void flush() override;
 
  private:
   /** Local memory that the peer may access through the NIC. */
@@ -55,15 +55,15 @@ class VerbsEndpoint final : public Endpoint {
     Marks marks{};
   };
 
-  VerbsEndpoint(const Library& verbs, ConnectionManager manager) noexcept;
-  Result<bool> open(NicSettings settings) noexcept;
+  VerbsEndpoint(const Library& verbs, ConnectionManager manager);
+  Result<bool> open(NicSettings settings);
 
-  Arrival::Kind processFrames() noexcept;
-  Arrival::Kind handleConnectionEvent() noexcept;
-  bool handleFrame(uint64_t kind, std::span<const std::byte> body) noexcept;
-  void sendPending() noexcept;
-  bool sendNext() noexcept;
-  void add(Frame::Kind kind, std::span<const std::byte> body) noexcept;
+  Arrival::Kind processFrames();
+  Arrival::Kind handleConnectionEvent();
+  bool handleFrame(uint64_t kind, std::span<const std::byte> body);
+  void sendPending();
+  bool sendNext();
+  void add(Frame::Kind kind, std::span<const std::byte> body);
 
   const Library& verbs_;
   ConnectionManager manager_;  // destroyed last

@@ -10,15 +10,15 @@ namespace rdma::verbs {
 namespace {
 
 /** The library is never unloaded, since it keeps each device open that it has seen. */
-void* loadFile(const char* name) noexcept { return ::dlopen(name, RTLD_NOW | RTLD_NODELETE); }
+void* loadFile(const char* name) { return ::dlopen(name, RTLD_NOW | RTLD_NODELETE); }
 
-Failure missing(const char* what, const char* package) noexcept {
+Failure missing(const char* what, const char* package) {
   return {Code::system, std::string(what) + " not found: install " + package};
 }
 
 }  // namespace
 
-Result<Library> Library::load() noexcept {
+Result<Library> Library::load() {
   // After a driver is reloaded, the kernel has released all objects, and destroying one fails with
   // EIO. Without this variable, the library then keeps its own memory of that object.
   ::setenv("RDMAV_ALLOW_DISASSOC_DESTROY", "1", 0);

@@ -39,14 +39,14 @@ struct Library {
   VERBATIM_RDMACM(VERBATIM_DECLARE)
 #undef VERBATIM_DECLARE
 
-  static Result<Library> load() noexcept;
+  static Result<Library> load();
 };
 
 /**
  * Takes the result of a verb that releases something. Its caller is a destructor, which can neither
  * repeat the verb nor return a failure. The kernel releases everything when the process ends.
  */
-inline void checkRelease(const char* what, int result) noexcept {
+inline void checkRelease(const char* what, int result) {
   if (result == 0) return;
   std::fprintf(stderr, "RDMA: cannot release %s: %s\n", what,
                std::strerror(result > 0 ? result : errno));
@@ -56,7 +56,7 @@ inline void checkRelease(const char* what, int result) noexcept {
 #else
 namespace rdma::verbs {
 
-inline Failure notBuilt() noexcept {
+inline Failure notBuilt() {
   return {
       Code::system,
       "built without verbs: install libibverbs-dev and librdmacm-dev, and build again"};

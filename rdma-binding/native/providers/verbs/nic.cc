@@ -23,7 +23,7 @@ struct OpenNic {
   }
 };
 
-ibv_context* openNic(const Library& verbs, const std::string& name) noexcept {
+ibv_context* openNic(const Library& verbs, const std::string& name) {
   int count = 0;
   ibv_device** devices = verbs.ibv_get_device_list(&count);
   ibv_context* context = nullptr;
@@ -39,7 +39,7 @@ ibv_context* openNic(const Library& verbs, const std::string& name) noexcept {
 
 }  // namespace
 
-Result<NicReport> probe(const std::string& name) noexcept {
+Result<NicReport> probe(const std::string& name) {
   Result<Library> library = Library::load();
   if (!library) return library.failure();
   const Library& verbs = *library;
@@ -76,7 +76,7 @@ Result<NicReport> probe(const std::string& name) noexcept {
 
 namespace rdma::verbs {
 
-Result<NicReport> probe(const std::string&) noexcept { return notBuilt(); }
+Result<NicReport> probe(const std::string&) { return notBuilt(); }
 
 }  // namespace rdma::verbs
 #endif

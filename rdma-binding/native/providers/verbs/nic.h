@@ -22,6 +22,6 @@ struct NicReport {
 };
 
 /** Opens and measures the NIC with this name, or returns the reason why that is not possible. */
-Result<NicReport> probe(const std::string& name) noexcept;
+Result<NicReport> probe(const std::string& name);
 
 }  // namespace rdma::verbs

@@ -10,12 +10,12 @@ namespace {
 
 class VerbsListener final : public Listener {
  public:
-  VerbsListener(const Library& verbs, NicSettings settings, ConnectionManager manager) noexcept
+  VerbsListener(const Library& verbs, NicSettings settings, ConnectionManager manager)
       : verbs_(verbs), settings_(settings), manager_(std::move(manager)) {}
 
-  int descriptor() const noexcept override { return manager_.descriptor(); }
+  int descriptor() const override { return manager_.descriptor(); }
 
-  Result<std::unique_ptr<Endpoint>> accept() noexcept override {
+  Result<std::unique_ptr<Endpoint>> accept() override {
     ConnectionManager::Event event;
     if (!manager_.next(event)) return nullptr;
     // After a bond has moved the address to another port, only a new listener gets its requests.
@@ -37,16 +37,16 @@ class VerbsListener final : public Listener {
 
 class VerbsProvider final : public Provider {
  public:
-  VerbsProvider(const Library& verbs, NicSettings settings) noexcept
+  VerbsProvider(const Library& verbs, NicSettings settings)
       : verbs_(verbs), settings_(settings) {}
 
-  Result<std::unique_ptr<Endpoint>> connect(const std::string& text) noexcept override {
+  Result<std::unique_ptr<Endpoint>> connect(const std::string& text) override {
     Result<Address> address = resolver_.tryResolve(text);
     if (!address) return address.failure();
     return VerbsEndpoint::connect(verbs_, settings_, *address);
   }
 
-  Result<std::unique_ptr<Listener>> listen(const std::string& text) noexcept override {
+  Result<std::unique_ptr<Listener>> listen(const std::string& text) override {
     Result<Address> address = resolve(text);
     if (!address) return address.failure();
     Result<ConnectionManager> manager = ConnectionManager::open(verbs_);
@@ -70,7 +70,7 @@ class VerbsProvider final : public Provider {
 };
 
 /** Empty if one of the NICs of this machine is of a supported kind. */
-std::string whyNoNic(const Library& verbs) noexcept {
+std::string whyNoNic(const Library& verbs) {
   std::string reason = "no RDMA device found";
   int count = 0;
   ibv_device** devices = verbs.ibv_get_device_list(&count);
@@ -82,7 +82,7 @@ std::string whyNoNic(const Library& verbs) noexcept {
 
 }  // namespace
 
-Result<std::unique_ptr<Provider>> open(NicSettings settings) noexcept {
+Result<std::unique_ptr<Provider>> open(NicSettings settings) {
   Result<Library> verbs = Library::load();
   if (!verbs) return verbs.failure();
   const std::string reason = whyNoNic(*verbs);
@@ -96,7 +96,7 @@ Result<std::unique_ptr<Provider>> open(NicSettings settings) noexcept {
 
 namespace rdma::verbs {
 
-Result<std::unique_ptr<Provider>> open(NicSettings) noexcept { return notBuilt(); }
+Result<std::unique_ptr<Provider>> open(NicSettings) { return notBuilt(); }
 
 }  // namespace rdma::verbs
 #endif

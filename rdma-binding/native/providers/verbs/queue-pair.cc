@@ -12,7 +12,7 @@ namespace {
 /** The identifier of all receives. Other requests are numbered from 1. */
 constexpr uint64_t receiveId = 0;
 
-Failure creationFailure(const char* type) noexcept {
+Failure creationFailure(const char* type) {
   const bool isLimit = errno == ENOMEM;
   return {Code::system, std::string("the NIC provides no ") + type + ": " + std::strerror(errno) +
                             (isLimit ? " (the limit on locked memory may be too low)" : "")};
@@ -22,14 +22,14 @@ Failure creationFailure(const char* type) noexcept {
  * A write with immediate data also uses a slot. The slot is empty then, and the length is that of
  * the write.
  */
-bool isFrame(const ibv_wc& completion) noexcept {
+bool isFrame(const ibv_wc& completion) {
   return completion.opcode == IBV_WC_RECV && (completion.wc_flags & IBV_WC_WITH_IMM) == 0 &&
          completion.byte_len >= frameHeaderBytes && completion.byte_len <= sizeof(Frame);
 }
 
 }  // namespace
 
-Result<bool> QueuePair::open(rdma_cm_id* id) noexcept {
+Result<bool> QueuePair::open(rdma_cm_id* id) {
   domain_ = verbs_.ibv_alloc_pd(id->verbs);
   if (domain_ == nullptr) return creationFailure("protection domain");
   channel_ = verbs_.ibv_create_comp_channel(id->verbs);
@@ -64,13 +64,13 @@ QueuePair::~QueuePair() {
   if (domain_ != nullptr) checkRelease("a protection domain", verbs_.ibv_dealloc_pd(domain_));
 }
 
-void QueuePair::close() noexcept {
+void QueuePair::close() {
   if (id_ != nullptr) verbs_.rdma_destroy_qp(std::exchange(id_, nullptr));
 }
 
 // ── receiving ──
 
-void QueuePair::acknowledgeEvents() noexcept {
+void QueuePair::acknowledgeEvents() {
   ibv_cq* completions;
   void* context;
   if (verbs_.ibv_get_cq_event(channel_, &completions, &context) != 0) {
@@ -81,7 +81,7 @@ void QueuePair::acknowledgeEvents() noexcept {
   if (!isPolled_) requestNotification();
 }
 
-void QueuePair::requestNotification() noexcept {
+void QueuePair::requestNotification() {
   if (canAwaitUrgentFrames_ && !isReading() && !isFull()) {
     if (ibv_req_notify_cq(completions_, 1) == 0) return;
     // Azure's MANA refuses that. Silent frames and completed requests then cause events, too.
@@ -90,13 +90,13 @@ void QueuePair::requestNotification() noexcept {
   if (ibv_req_notify_cq(completions_, 0) != 0) fail("the NIC refuses to report completions");
 }
 
-void QueuePair::setPolled(bool isPolled) noexcept {
+void QueuePair::setPolled(bool isPolled) {
   if (isPolled_ && !isPolled) requestNotification();
   isPolled_ = isPolled;
 }
 
 /** Handles completions up to the next frame. */
-QueuePair::Next QueuePair::pollCompletions() noexcept {
+QueuePair::Next QueuePair::pollCompletions() {
   while (endState_ == Next::nothing) {
     ibv_wc completion;
     const int count = ibv_poll_cq(completions_, 1, &completion);
@@ -126,7 +126,7 @@ QueuePair::Next QueuePair::pollCompletions() noexcept {
  * own. Both only flush the requests here, so the peer is not blamed: it could hang up just as well.
  * Only a frame that is longer than its slot is certainly the peer's fault.
  */
-void QueuePair::endFor(ibv_wc completion) noexcept {
+void QueuePair::endFor(ibv_wc completion) {
   // Completions of the two queues have no common order: a NIC may flush the receives before it
   // reports the request that failed.
   for (int count = 1; count > 0; count = ibv_poll_cq(completions_, 1, &completion)) {
@@ -139,22 +139,22 @@ void QueuePair::endFor(ibv_wc completion) noexcept {
   fail("the NIC has ended the queue pair, for a fault of its own or an access without a grant");
 }
 
-void QueuePair::end(Next state, std::string why) noexcept {
+void QueuePair::end(Next state, std::string why) {
   if (endState_ != Next::nothing) return;
   endState_ = state;
   whyEnded_ = std::move(why);
 }
 
-void QueuePair::release() noexcept {
+void QueuePair::release() {
   frameBytes_ = 0;
   ++consumed_;
 }
 
-void QueuePair::repostReceives() noexcept {
+void QueuePair::repostReceives() {
   for (; reposted_ < consumed_; ++reposted_) postReceive(reposted_);
 }
 
-void QueuePair::postReceive(uint64_t count) noexcept {
+void QueuePair::postReceive(uint64_t count) {
   ibv_sge piece = pieceOf(slot(count), sizeof(Frame));
   ibv_recv_wr request{receiveId, nullptr, &piece, 1};
   ibv_recv_wr* rejected;
@@ -163,7 +163,7 @@ void QueuePair::postReceive(uint64_t count) noexcept {
 
 // ── sending ──
 
-bool QueuePair::hasRoom() noexcept {
+bool QueuePair::hasRoom() {
   // The last slot is reserved for returning slots. Otherwise two peers could wait for each other
   // forever.
   if (sendCredit() < (owesCredit() ? 1 : 2)) return false;
@@ -174,7 +174,7 @@ bool QueuePair::hasRoom() noexcept {
   return !isFull() && endState_ == Next::nothing;
 }
 
-void QueuePair::send(Frame::Kind kind, std::span<const std::byte> body, bool urgent) noexcept {
+void QueuePair::send(Frame::Kind kind, std::span<const std::byte> body, bool urgent) {
   // Also wake the peer if it may run out of slots, or if this side may: a sleeping peer returns no
   // slots.
   const bool isSolicited = urgent || owesCredit() || sendCredit() <= slots / 2;
@@ -191,7 +191,7 @@ void QueuePair::send(Frame::Kind kind, std::span<const std::byte> body, bool urg
 }
 
 void QueuePair::write(const Registration& from, uint64_t offset, size_t bytes,
-                      uint32_t key) noexcept {
+                      uint32_t key) {
   ibv_send_wr request{};
   request.opcode = IBV_WR_RDMA_WRITE;
   request.wr.rdma = {offset, key};
@@ -199,7 +199,7 @@ void QueuePair::write(const Registration& from, uint64_t offset, size_t bytes,
 }
 
 void QueuePair::read(const Registration& into, uint64_t offset, size_t bytes,
-                     uint32_t key) noexcept {
+                     uint32_t key) {
   ibv_send_wr request{};
   request.opcode = IBV_WR_RDMA_READ;
   request.wr.rdma = {offset, key};
@@ -208,7 +208,7 @@ void QueuePair::read(const Registration& into, uint64_t offset, size_t bytes,
   post(request, into.piece(0, bytes), IBV_SEND_SIGNALED);
 }
 
-void QueuePair::post(ibv_send_wr request, ibv_sge piece, unsigned flags) noexcept {
+void QueuePair::post(ibv_send_wr request, ibv_sge piece, unsigned flags) {
   request.wr_id = ++posted_;
   request.sg_list = &piece;
   request.num_sge = 1;

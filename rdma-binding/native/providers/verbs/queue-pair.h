@@ -12,57 +12,57 @@ namespace rdma::verbs {
 
 class QueuePair {
  public:
-  explicit QueuePair(const Library& verbs) noexcept : verbs_(verbs) {}
+  explicit QueuePair(const Library& verbs) : verbs_(verbs) {}
   ~QueuePair();
 
   /** To be called once, before all else but `close`. `id` must be bound to a device. */
-  Result<bool> open(rdma_cm_id* id) noexcept;
+  Result<bool> open(rdma_cm_id* id);
 
   /**
    * Destroys the queue pair, and keeps the domain for the memory that is still registered. Only the
    * destructor may follow.
    */
-  void close() noexcept;
+  void close();
   /** Ends the connection for a failure of this side. Nothing more is sent, and `next` reports it. */
-  void fail(std::string why) noexcept { end(Next::disconnected, std::move(why)); }
-  const std::string& whyEnded() const noexcept { return whyEnded_; }
+  void fail(std::string why) { end(Next::disconnected, std::move(why)); }
+  const std::string& whyEnded() const { return whyEnded_; }
 
   /**
    * The peer can access only memory that is registered for it in this domain. The access flags of
    * the queue pair are left as the connection manager sets them: irdma and bnxt_re ignore attempts
    * to reduce them.
    */
-  ibv_pd* domain() const noexcept { return domain_; }
+  ibv_pd* domain() const { return domain_; }
 
   // ── receiving ──
 
   /** Readable when an urgent frame has arrived, or a full send queue has room again. */
-  int descriptor() const noexcept { return channel_->fd; }
+  int descriptor() const { return channel_->fd; }
   /** To be called when the descriptor is readable, before `next`. */
-  void acknowledgeEvents() noexcept;
+  void acknowledgeEvents();
   /**
    * While this is on, no further event is requested for urgent frames, so they cause no interrupt.
    * Call `next` after turning it off: a frame that has arrived before causes no event.
    */
-  void setPolled(bool isPolled) noexcept;
+  void setPolled(bool isPolled);
 
   enum class Next : uint8_t { nothing, frame, violation, disconnected };
   /**
    * Returns the current frame again until it is released, then looks for another one. Without
    * `repostReceives`, no more frames arrive than there are slots.
    */
-  Next next() noexcept { return frameBytes_ > 0 ? Next::frame : pollCompletions(); }
-  uint64_t kind() const noexcept { return slot(consumed_).kind; }
-  std::span<const std::byte> body() const noexcept {
+  Next next() { return frameBytes_ > 0 ? Next::frame : pollCompletions(); }
+  uint64_t kind() const { return slot(consumed_).kind; }
+  std::span<const std::byte> body() const {
     return {slot(consumed_).body, frameBytes_ - frameHeaderBytes};
   }
   /** True if the current frame is one that the peer had to send, only to return slots. */
-  bool isDueCredit() const noexcept {
+  bool isDueCredit() const {
     return kind() == Frame::credit && returnedSlots_ >= slots / 2;
   }
-  void release() noexcept;
+  void release();
   /** Makes the slots of released frames available to the peer. */
-  void repostReceives() noexcept;
+  void repostReceives();
 
   // ── sending ──
 
@@ -70,16 +70,16 @@ class QueuePair {
    * True if there is room for one more request of any kind. If not, the descriptor becomes readable
    * when there is.
    */
-  bool hasRoom() noexcept;
+  bool hasRoom();
   /** `urgent`: wakes the peer for this frame and for all earlier ones. */
-  void send(Frame::Kind kind, std::span<const std::byte> body, bool urgent) noexcept;
-  void write(const Registration& from, uint64_t offset, size_t bytes, uint32_t key) noexcept;
-  void read(const Registration& into, uint64_t offset, size_t bytes, uint32_t key) noexcept;
-  bool isReading() const noexcept { return lastRead_ > completed_; }
+  void send(Frame::Kind kind, std::span<const std::byte> body, bool urgent);
+  void write(const Registration& from, uint64_t offset, size_t bytes, uint32_t key);
+  void read(const Registration& into, uint64_t offset, size_t bytes, uint32_t key);
+  bool isReading() const { return lastRead_ > completed_; }
   /** True if half of the slots are free again and the peer has not been informed. */
-  bool owesCredit() const noexcept { return reposted_ - announced_ >= slots / 2; }
+  bool owesCredit() const { return reposted_ - announced_ >= slots / 2; }
   /** True if frames were sent that do not wake the peer. */
-  bool hasSilentFrames() const noexcept { return hasSilentFrames_; }
+  bool hasSilentFrames() const { return hasSilentFrames_; }
 
  private:
   static constexpr uint64_t slots = 32;     // receive buffers, on each side
@@ -89,19 +89,19 @@ class QueuePair {
    * Requests an event for the next urgent frame, or for any completion while a local request is
    * awaited. Ends the connection if the NIC refuses.
    */
-  void requestNotification() noexcept;
-  Next pollCompletions() noexcept;
-  void endFor(ibv_wc completion) noexcept;
+  void requestNotification();
+  Next pollCompletions();
+  void endFor(ibv_wc completion);
   /** Only the first cause counts. */
-  void end(Next state, std::string why) noexcept;
-  void postReceive(uint64_t count) noexcept;
-  void post(ibv_send_wr request, ibv_sge piece, unsigned flags) noexcept;
-  uint64_t sendCredit() const noexcept { return slots - (sent_ - peerConsumed_); }
-  bool isFull() const noexcept { return posted_ - completed_ == requests; }
-  Frame& slot(uint64_t count) const noexcept { return frames()[count % slots]; }
-  Frame& outgoing(uint64_t count) const noexcept { return frames()[slots + count % requests]; }
-  Frame* frames() const noexcept { return reinterpret_cast<Frame*>(memory_.get()); }
-  ibv_sge pieceOf(const Frame& frame, size_t bytes) const noexcept {
+  void end(Next state, std::string why);
+  void postReceive(uint64_t count);
+  void post(ibv_send_wr request, ibv_sge piece, unsigned flags);
+  uint64_t sendCredit() const { return slots - (sent_ - peerConsumed_); }
+  bool isFull() const { return posted_ - completed_ == requests; }
+  Frame& slot(uint64_t count) const { return frames()[count % slots]; }
+  Frame& outgoing(uint64_t count) const { return frames()[slots + count % requests]; }
+  Frame* frames() const { return reinterpret_cast<Frame*>(memory_.get()); }
+  ibv_sge pieceOf(const Frame& frame, size_t bytes) const {
     return registration_.piece(static_cast<size_t>(&frame - frames()) * sizeof(Frame), bytes);
   }
 

@@ -12,14 +12,14 @@ namespace rdma::verbs {
 /** The registration of memory with a NIC. */
 class Registration {
  public:
-  Registration() noexcept = default;
+  Registration() = default;
   /**
    * Memory that local requests name and the peer cannot access. The NIC knows it by its real
    * address: mlx5 delivers a small message or read result inside the completion, and `ibv_poll_cq`
    * then copies it to the address that was posted (mlx5dv_create_qp(3), "scatter to CQE").
    */
   static Registration forLocalUse(const Library& verbs, ibv_pd* domain,
-                                  std::span<std::byte> memory) noexcept {
+                                  std::span<std::byte> memory) {
     return {verbs, domain, memory, reinterpret_cast<uint64_t>(memory.data()), 0};
   }
   /**
@@ -28,19 +28,19 @@ class Registration {
    * require the same offset in the page for both addresses.
    */
   static Registration forPeer(const Library& verbs, ibv_pd* domain, std::span<std::byte> memory,
-                              int rights) noexcept {
+                              int rights) {
     return {verbs, domain, memory, 0, rights};
   }
 
-  explicit operator bool() const noexcept { return region_ != nullptr; }
+  explicit operator bool() const { return region_ != nullptr; }
   /** A part of memory that was registered for local use, as a request names it. */
-  ibv_sge piece(size_t offset, size_t bytes) const noexcept {
+  ibv_sge piece(size_t offset, size_t bytes) const {
     return {reinterpret_cast<uint64_t>(region_->addr) + offset, static_cast<uint32_t>(bytes),
             region_->lkey};
   }
-  uint32_t remoteKey() const noexcept { return region_->rkey; }
+  uint32_t remoteKey() const { return region_->rkey; }
   /** Once it returns 0, the NIC does not access the memory any more. */
-  [[nodiscard]] int deregister() noexcept {
+  [[nodiscard]] int deregister() {
     if (region_ == nullptr) return 0;
     return region_.get_deleter().verbs->ibv_dereg_mr(region_.release());
   }
@@ -49,14 +49,14 @@ class Registration {
   /** After a failure the pages stay pinned, so the NIC reaches no memory that is used again. */
   struct Deregister {
     const Library* verbs;
-    void operator()(ibv_mr* region) const noexcept {
+    void operator()(ibv_mr* region) const {
       checkRelease("registered memory", verbs->ibv_dereg_mr(region));
     }
   };
 
   /** Always with local write access, which remote write access requires (ibv_reg_mr(3)). */
   Registration(const Library& verbs, ibv_pd* domain, std::span<std::byte> memory, uint64_t start,
-               int remoteRights) noexcept
+               int remoteRights)
       : region_(verbs.ibv_reg_mr_iova(domain, memory.data(), memory.size(), start,
                                       IBV_ACCESS_LOCAL_WRITE | remoteRights),
                 Deregister{&verbs}) {}

@@ -15,7 +15,7 @@ constexpr size_t writeBytesMax = 32 << 10;
 
 }  // namespace
 
-bool RemoteRegions::add(const RegionBody& offer) noexcept {
+bool RemoteRegions::add(const RegionBody& offer) {
   const auto& [token, rkey] = offer;
   if (!entries_.admits(token)) return false;
   entries_.add(token).rkey = static_cast<uint32_t>(rkey);
@@ -23,7 +23,7 @@ bool RemoteRegions::add(const RegionBody& offer) noexcept {
 }
 
 /** Creates the mirror at the first write: regions that are never written cost no memory. */
-bool RemoteRegions::openMirror(Entry& entry) noexcept {
+bool RemoteRegions::openMirror(Entry& entry) {
   if (entry.registration) return true;
   if (!entry.mirror.open(entry.token.bytes)) return false;
   entry.registration =
@@ -31,14 +31,14 @@ bool RemoteRegions::openMirror(Entry& entry) noexcept {
   return static_cast<bool>(entry.registration);
 }
 
-Code RemoteRegions::write(uint64_t key, uint64_t offset, Bytes bytes) noexcept {
+Code RemoteRegions::write(uint64_t key, uint64_t offset, Bytes bytes) {
   if (bytes.empty()) return Code::badArgument;
   Entry* region = entries_.find(key, Rights::write, offset, bytes.size());
   if (region == nullptr) return Code::accessDenied;
   return openMirror(*region) && region->mirror.write(offset, bytes) ? Code::ok : Code::system;
 }
 
-Code RemoteRegions::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {
+Code RemoteRegions::read(uint64_t key, uint64_t offset, size_t bytes) {
   if (bytes == 0 || bytes > readBytesMax) return Code::badArgument;
   const Entry* region = entries_.find(key, Rights::read, offset, bytes);
   if (region == nullptr) return Code::accessDenied;
@@ -57,11 +57,11 @@ Code RemoteRegions::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {
   return Code::ok;
 }
 
-std::span<const std::byte> RemoteRegions::readResult() const noexcept {
+std::span<const std::byte> RemoteRegions::readResult() const {
   return readBuffer_.span().first(isReading() ? 0 : readBytes_);
 }
 
-bool RemoteRegions::sendNext(bool urgent) noexcept {
+bool RemoteRegions::sendNext(bool urgent) {
   if (pendingRead_.bytes > 0) {
     const auto [rkey, offset, bytes] = std::exchange(pendingRead_, {});
     queuePair_.read(readRegistration_, offset, bytes, rkey);

@@ -11,21 +11,21 @@ namespace rdma::verbs {
 
 class RemoteRegions {
  public:
-  RemoteRegions(const Library& verbs, QueuePair& queuePair) noexcept
+  RemoteRegions(const Library& verbs, QueuePair& queuePair)
       : verbs_(verbs), queuePair_(queuePair) {}
 
   /** Returns false if the offer is invalid. */
-  bool add(const RegionBody& offer) noexcept;
+  bool add(const RegionBody& offer);
 
-  Code write(uint64_t key, uint64_t offset, Bytes bytes) noexcept;
-  Code publish(uint64_t key, unsigned mark, uint64_t value) noexcept {
+  Code write(uint64_t key, uint64_t offset, Bytes bytes);
+  Code publish(uint64_t key, unsigned mark, uint64_t value) {
     return entries_.publish(key, mark, value);
   }
-  Code read(uint64_t key, uint64_t offset, size_t bytes) noexcept;
-  std::span<const std::byte> readResult() const noexcept;
+  Code read(uint64_t key, uint64_t offset, size_t bytes);
+  std::span<const std::byte> readResult() const;
 
   /** Posts the next read or write that waits. Returns false if there is none. */
-  bool sendNext(bool urgent) noexcept;
+  bool sendNext(bool urgent);
 
  private:
   struct Entry {
@@ -40,9 +40,9 @@ class RemoteRegions {
     size_t bytes;
   };
 
-  bool openMirror(Entry& entry) noexcept;
+  bool openMirror(Entry& entry);
   /** True until the last read is complete. */
-  bool isReading() const noexcept { return pendingRead_.bytes > 0 || queuePair_.isReading(); }
+  bool isReading() const { return pendingRead_.bytes > 0 || queuePair_.isReading(); }
 
   const Library& verbs_;
   QueuePair& queuePair_;
