@@ -32,15 +32,13 @@ export const lists: Turn = { clients: 32, perRequest: 100 };
 const header = ['load', 'service', 'per second', 'p50, ms', 'mean, ms', 'p99, ms', 'CPU, µs'];
 
 /** The rows of one load: one for each service. Missing figures stay empty. */
-function loadRows<Result extends { readonly service: string }>(
+function loadRows(
   label: string,
-  results: readonly Result[],
-  read: (result: Result) => Partial<LoadFigures>,
+  results: readonly (Partial<LoadFigures> & { readonly service: string })[],
 ): string[][] {
-  return results.map((result, index) => {
-    const { perSecond, p50Ms, meanMs, p99Ms, cpuMicros } = read(result);
+  return results.map(({ service, perSecond, p50Ms, meanMs, p99Ms, cpuMicros }, index) => {
     const cells = [perSecond, p50Ms, meanMs, p99Ms, cpuMicros].map((each) => formatNumber(each, 3));
-    return [index === 0 ? label : '', result.service, ...cells];
+    return [index === 0 ? label : '', service, ...cells];
   });
 }
 
@@ -64,9 +62,7 @@ export async function measureDefault(
     ];
     // This table has twice as many loads as the others.
     const results = await measureContest(parts, options.rounds, 2 * options.warmup);
-    const rows = parts.flatMap(({ name }, part) =>
-      loadRows(name, results[part]!, (figures) => figures),
-    );
+    const rows = parts.flatMap(({ name }, part) => loadRows(name, results[part]!));
     const [ofLists] = results.at(-1)!;
     const note = `With lists, the largest orderer used ${Math.round(ofLists!.residentMiB)} MiB of memory.`;
     return { header, rows, note };
@@ -90,7 +86,7 @@ export async function measureColdStarts(
         loadPart([target!], name, oneClient, seconds, 0).measure(target!),
       );
     const [results] = await measureContest([{ name, contenders, measure }], times);
-    return loadRows(name, results!, (figures) => figures);
+    return loadRows(name, results!);
   };
   const lightSeconds = lightDurations * duration;
   const lightLabel = `${lightRate} per second, in the first ${formatNumber(lightSeconds, 3)} s`;
@@ -118,16 +114,15 @@ export async function measureAsFabric(
     { faultModel: 'byzantine', channels: 0, kinds, ...(fabric && { compare: fabric.file }) },
     { warmupSeconds: options.warmup / 3, seconds: options.rounds * options.duration },
   );
-  const named = results.map((each, index) =>
-    index === 0 ? each : { ...each, service: `Fabric ${fabric?.version}` },
-  );
-  // Fabric's orderers answer a broadcast before they order it, so only the time until delivery is comparable.
-  const withoutLatency = ({ perSecond, cpuMicros }: LoadFigures) => ({ perSecond, cpuMicros });
-  const rows = kinds.flatMap((kind) =>
-    loadRows(fabricLoads[kind], named, (each) =>
-      kind === 'single' ? each[kind]! : withoutLatency(each[kind]!),
-    ),
-  );
+  const rows = kinds.flatMap((kind) => {
+    const figures = results.map((result, index) => {
+      const service = index === 0 ? result.service : `Fabric ${fabric?.version}`;
+      const { p50Ms, meanMs, p99Ms, ...withoutLatency } = result[kind]!;
+      // Fabric's orderers answer a broadcast before they order it, so only the time until delivery is comparable.
+      return { service, ...(kind === 'single' ? result[kind] : withoutLatency) };
+    });
+    return loadRows(fabricLoads[kind], figures);
+  });
   const startSeconds = formatNumber(await measureStartSeconds(startedChannels), 2);
   const notes = [
     `Started together with ${startedChannels} channels, our four orderers were ready after ${startSeconds} s.`,
@@ -145,9 +140,7 @@ export async function measurePeer(
   // A peer passes on few transactions, so the orderers need longer to compile their code.
   const timing = { warmupSeconds: 2 * options.warmup, seconds: options.rounds * options.duration };
   const loads = await measureThroughPeer(programs, defaultClientCounts, timing, 1);
-  const rows = loads.flatMap(({ clients, results }) =>
-    loadRows(describeClients(clients), results, (figures) => figures),
-  );
+  const rows = loads.flatMap(({ clients, results }) => loadRows(describeClients(clients), results));
   return { header, rows };
 }
 
@@ -159,10 +152,15 @@ export async function measureCoordination(
   const timing = { warmupSeconds: options.warmup / loads.length, seconds: options.duration };
   const run = { ...timing, rounds: options.rounds, dataBytes: nodeData.length };
   const results = await measureRounds(services, loads, run);
+  const rowsOf = (label: string, load: (typeof loads)[number]) =>
+    loadRows(
+      label,
+      results.map((result) => ({ service: result.service, ...result[load] })),
+    );
   const rows = [
-    ...loadRows('`setData`, one client', results, ({ loneWrite }) => loneWrite),
-    ...loadRows('`setData`, 64 clients', results, ({ writes }) => writes),
-    ...loadRows('`getData`, 64 clients', results, ({ reads }) => reads),
+    ...rowsOf('`setData`, one client', 'loneWrite'),
+    ...rowsOf('`setData`, 64 clients', 'writes'),
+    ...rowsOf('`getData`, 64 clients', 'reads'),
   ];
   return { header, rows };
 }

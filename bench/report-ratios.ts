@@ -1,16 +1,13 @@
-/** The tables of `verbatim bench report` that have ratios: for other settings, for proofs, and for commands. */
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import type { Network } from '../cli/network/home.ts';
 import { findContenders, type VariantOptions } from './contenders.ts';
 import { loadPart, measureContest, withServices } from './harness/contest.ts';
 import { Histogram } from './harness/histogram.ts';
 import { formatNumber, formatRatio } from './harness/report.ts';
 import type { Turn } from './harness/request-load.ts';
-import { environmentWithout } from './harness/servers.ts';
+import { environmentWithout, runProgram } from './harness/servers.ts';
 import { type Content, lists, oneClient, type TableOptions } from './report-loads.ts';
 import { ownBuild } from './rest/build.ts';
 import { ordererCountOf, type Run } from './rest/conditions.ts';
@@ -159,7 +156,7 @@ async function timeCommands({ home }: Network, times: number) {
   for (let time = 0; time < times; time++) {
     for (const { args, ms } of commands) {
       await ms.time(() => {
-        const running = promisify(execFile)(process.execPath, args, { env });
+        const running = runProgram(process.execPath, args, { env });
         running.child.stdin?.on('error', () => {}).end('hello'); // only `submit` reads its input
         return running;
       });

@@ -17,10 +17,7 @@ export const createData = (bytes: number): Buffer => Buffer.alloc(bytes, 'verbat
 /** The data of locks and of the large tree, and by default of all other nodes. */
 export const nodeData = createData(100);
 
-/** Where a frame has the number of its request. */
-export const xidOffset = 4;
-
-function encodeRequest(opcode: number, writeBody?: (writer: JuteWriter) => unknown): Buffer {
+export function encodeRequest(opcode: number, writeBody?: (writer: JuteWriter) => unknown): Buffer {
   const writer = new JuteWriter();
   const frame = writer.beginSized();
   writer.int(opcode === opcodes.ping ? xids.ping : 0).int(opcode);
@@ -34,10 +31,6 @@ const writeCreate = (
   flags: number,
   data = nodeData,
 ): JuteWriter => writeAcl(writer.text(path).buffer(data), openAcl).int(flags);
-
-export const encodePing = (): Buffer => encodeRequest(opcodes.ping);
-
-export const encodeCloseSession = (): Buffer => encodeRequest(opcodes.closeSession);
 
 export const encodeSync = (path: string): Buffer =>
   encodeRequest(opcodes.sync, (writer) => writer.text(path));

@@ -5,8 +5,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { createFlags } from '../../coordination/wire/protocol.ts';
-import type { Load, Results } from '../harness/load.ts';
-import type { LoadPlans } from '../harness/load-processes.ts';
+import type { Load, LoadPlans, Results } from '../harness/load.ts';
 import { createData, encodeCreate, encodeGetData, encodeSetData } from './frames.ts';
 import { SessionConnection } from './session-connection.ts';
 

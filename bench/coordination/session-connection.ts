@@ -10,12 +10,12 @@ import {
   parseConnectResponse,
   passwordBytes,
 } from '../../coordination/wire/handshake.ts';
-import { codes, xids } from '../../coordination/wire/protocol.ts';
+import { codes, opcodes, xids } from '../../coordination/wire/protocol.ts';
 import { openSocket } from '../harness/load.ts';
-import { encodeCloseSession, encodePing, xidOffset } from './frames.ts';
+import { encodeRequest } from './frames.ts';
 
-const ping = encodePing();
-/** In a reply, from the beginning of its length. */
+const ping = encodeRequest(opcodes.ping);
+/** In a reply, from the beginning of its length. A request has its `xid` in the same place. */
 const offsets = { xid: 4, code: 16, body: 20 } as const;
 const defaultTimeoutMs = 30_000;
 /** A connection that has not even got the reply to a ping for this long has failed. */
@@ -64,7 +64,7 @@ export class SessionConnection {
 
   /** Gives the next number to the request that begins at `offset`. */
   numberRequest(frames: Buffer, offset: number): void {
-    frames.writeInt32BE(++this.#xid, offset + xidOffset);
+    frames.writeInt32BE(++this.#xid, offset + offsets.xid);
   }
 
   /** Sends numbered requests. Their replies are only counted, so no `request` may be pending. */
@@ -81,7 +81,7 @@ export class SessionConnection {
   /** Ends the session. */
   async close(): Promise<void> {
     this.onFailure = () => {};
-    await this.request(encodeCloseSession()).catch(() => {});
+    await this.request(encodeRequest(opcodes.closeSession)).catch(() => {});
     this.destroy();
   }
 

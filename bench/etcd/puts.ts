@@ -4,14 +4,15 @@ import { randomBytes } from 'node:crypto';
 import { bytesField } from '../../ledger/protobuf.ts';
 import { encodeMessage, GrpcConnection } from '../harness/grpc-connection.ts';
 import type { Load, Results } from '../harness/load.ts';
-import { createRequestLoad, type Schedule } from '../harness/request-load.ts';
 import {
   type Connection,
+  createRequestLoad,
   defaultRetryDelayMs,
   type Outcome,
   type PreparedRequest,
   RequestSender,
-} from '../harness/request-sender.ts';
+  type Schedule,
+} from '../harness/request-load.ts';
 
 const putPath = '/etcdserverpb.KV/Put';
 const putFields = { key: 1, value: 2 };

@@ -5,8 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { type FabricNetwork, ordererPort, ordererTlsRoot } from '../../cli/fabric/home.ts';
 import { GrpcConnection } from '../harness/grpc-connection.ts';
-import type { Load, Results } from '../harness/load.ts';
-import type { LoadPlans } from '../harness/load-processes.ts';
+import type { Load, LoadPlans, Results } from '../harness/load.ts';
 import type { Timing } from '../harness/measure.ts';
 import { formatCount, showProgress } from '../harness/report.ts';
 import { waitUntil } from '../harness/servers.ts';

@@ -1,9 +1,6 @@
-/** Starts Fabric's program `peer` in the network of a benchmark, and deploys the chaincode. */
-import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { messageOf } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import {
@@ -13,7 +10,7 @@ import {
   ordererTlsRoot,
 } from '../../cli/fabric/home.ts';
 import { createdOrganisations, peerEnvironment } from '../../cli/fabric/peer-environment.ts';
-import { environmentWithout, startServers, waitUntil } from '../harness/servers.ts';
+import { environmentWithout, runProgram, startServers, waitUntil } from '../harness/servers.ts';
 import type { TemporaryHome } from '../harness/temporary-home.ts';
 import { chaincodePortOf, clientIdentity } from './network.ts';
 
@@ -40,7 +37,7 @@ export async function startPeer(home: TemporaryHome, network: FabricNetwork, exe
   });
   const runPeer = async (...args: readonly string[]): Promise<string> => {
     const options = { env: environmentOf('admin'), cwd: folder, timeout: commandTimeoutMs };
-    const { stdout } = await promisify(execFile)(executable, args, options).catch(({ message }) => {
+    const { stdout } = await runProgram(executable, args, options).catch(({ message }) => {
       throw new Failure('failed', message.trimEnd());
     });
     return stdout.trim();

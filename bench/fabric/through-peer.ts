@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { Option } from 'commander';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
-import { loadPart, measureContest, type Service, withServices } from '../harness/contest.ts';
+import { loadPart, measureContest, withServices } from '../harness/contest.ts';
 import { type LoadFigures, latencyTitles, loadTitles, type Timing } from '../harness/measure.ts';
 import { compareServices, rowsOf, type Text } from '../harness/report.ts';
 import { findProgram, type Program } from '../harness/servers.ts';
@@ -45,44 +45,36 @@ export async function findFabricPrograms(option: string, folder: string): Promis
   return { peer: await find('peer'), orderer: await find('orderer') };
 }
 
-/** Our orderers come first. */
-function servicesWithPeer({ peer, orderer }: FabricPrograms): Service[] {
-  return [
-    withPeer('verbatim', peer, 'byzantine'),
-    withPeer(`Fabric ${orderer.version}, BFT`, peer, 'byzantine', orderer.file),
-    withPeer(`Fabric ${orderer.version}, Raft`, peer, 'crash', orderer.file),
-  ];
-}
-
 /** Without `orderer`, the orderers are ours. */
-function withPeer(
-  name: string,
-  peer: Program,
-  faultModel: FaultModelName,
-  orderer?: string,
-): Service {
-  const start: Service['start'] = () =>
-    startInHome(async (home) => {
-      const network = await createNetwork(home.path, ordererCountOf({ faultModel }), faultModel);
-      const folder = join(home.path, 'orderers');
-      const host = await hostOrderers(home, network, folder, { executable: orderer });
-      await host.start();
-      const { pids, plan } = await startPeer(home, network, peer.file);
-      const ignoresSubmitErrors = orderer !== undefined && faultModel === 'byzantine';
-      const plans = planGatewayLoad({ ...plan, ignoresSubmitErrors });
-      return { pids: [...host.pids(), ...pids], plans, close: home.close };
-    });
-  return { name, start };
+function startWithPeer(peer: Program, faultModel: FaultModelName, orderer?: Program) {
+  return startInHome(async (home) => {
+    const network = await createNetwork(home.path, ordererCountOf({ faultModel }), faultModel);
+    const folder = join(home.path, 'orderers');
+    const host = await hostOrderers(home, network, folder, { executable: orderer?.file });
+    await host.start();
+    const { pids, plan } = await startPeer(home, network, peer.file);
+    const ignoresSubmitErrors = orderer !== undefined && faultModel === 'byzantine';
+    const plans = planGatewayLoad({ ...plan, ignoresSubmitErrors });
+    return { pids: [...host.pids(), ...pids], plans, close: home.close };
+  });
 }
 
 /** The medians of each service, for each number of clients. The warm-up has the most clients. */
 export async function measureThroughPeer(
-  programs: FabricPrograms,
+  { peer, orderer }: FabricPrograms,
   clientCounts: readonly number[],
   timing: Timing,
   rounds: number,
 ) {
-  const results = await withServices(servicesWithPeer(programs), (targets) => {
+  const services = [
+    { name: 'verbatim', start: () => startWithPeer(peer, 'byzantine') },
+    {
+      name: `Fabric ${orderer.version}, BFT`,
+      start: () => startWithPeer(peer, 'byzantine', orderer),
+    },
+    { name: `Fabric ${orderer.version}, Raft`, start: () => startWithPeer(peer, 'crash', orderer) },
+  ];
+  const results = await withServices(services, (targets) => {
     const parts = clientCounts.map((clients) => {
       const part = loadPart(targets, `${clients} clients`, { clients }, timing.seconds);
       return clients === Math.max(...clientCounts) ? part : { ...part, warmUp: undefined };

@@ -2,7 +2,8 @@
  * Compares services. The speed of a machine changes from minute to minute, so measuring one service after
  * the other would compare the minutes. They take short turns instead, and each figure is the median of the rounds.
  */
-import { type LoadPlans, type LoadProcesses, startLoad } from './load-processes.ts';
+import type { LoadPlans } from './load.ts';
+import { type LoadProcesses, startLoad } from './load-processes.ts';
 import { figuresOf, type LoadFigures, measureLoad, runLoad } from './measure.ts';
 import { showProgress } from './report.ts';
 

@@ -3,17 +3,9 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { Failure } from '../../base/failure.ts';
 import { finishStart, withStarted } from './closing.ts';
-import { type Counts, Results } from './load.ts';
+import { type Counts, type LoadPlans, Results } from './load.ts';
 import type { Call, Reply } from './load-generator.ts';
-import { confineToOneCore } from './one-core.ts';
-
-export type LoadPlans = {
-  /** The URL of a `LoadModule`. */
-  readonly module: string;
-  /** One for each process. */
-  readonly plans: readonly unknown[];
-  readonly isOnOneCore?: boolean;
-};
+import { confineToOneCore } from './usage.ts';
 
 export type LoadProcesses = Awaited<ReturnType<typeof startLoad>>;
 

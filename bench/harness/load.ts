@@ -2,6 +2,14 @@
 import { connect, type Socket } from 'node:net';
 import { Histogram } from './histogram.ts';
 
+export type LoadPlans = {
+  /** The URL of a `LoadModule`. */
+  readonly module: string;
+  /** One for each process. */
+  readonly plans: readonly unknown[];
+  readonly isOnOneCore?: boolean;
+};
+
 export type LoadModule = {
   /** Prepares the load, for example by signing transactions in advance. */
   openLoad(plan: unknown, results: Results): Load | Promise<Load>;

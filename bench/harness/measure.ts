@@ -1,8 +1,8 @@
 /** Measures a service under load, after a warm-up. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../base/failure.ts';
-import { Results } from './load.ts';
-import { type LoadPlans, type LoadProcesses, withLoad } from './load-processes.ts';
+import { type LoadPlans, Results } from './load.ts';
+import { type LoadProcesses, withLoad } from './load-processes.ts';
 import { formatCount, showProgress } from './report.ts';
 import { residentBytes, startClock, startThreadClocks } from './usage.ts';
 

@@ -28,6 +28,8 @@ export type Program = { readonly file: string; readonly version: string };
 /** `isReady` may reject while the server does not listen yet. */
 export type Server = Omit<LaunchedProgram, 'detached'> & { isReady(): Promise<boolean> };
 
+export const runProgram = promisify(execFile);
+
 const versionTimeoutMs = 30_000;
 /** A gateway that loads millions of nodes takes minutes. */
 const waitTimeoutMs = 600_000;
@@ -52,7 +54,7 @@ export async function findProgram(
 ): Promise<Program> {
   const file = findExecutable(option, path);
   const options = { timeout: versionTimeoutMs, env: expected.environment };
-  const output = await promisify(execFile)(file, [expected.argument], options).catch(() => {});
+  const output = await runProgram(file, [expected.argument], options).catch(() => {});
   const [, version] = expected.pattern.exec(output?.stdout ?? '') ?? [];
   if (version !== undefined) return { file, version };
   throw new Failure('usage', `${option} ${path}: this is not ${expected.name}.`);

@@ -1,4 +1,5 @@
-/** CPU time and memory of processes, from proc(5). */
+/** CPU time, memory and cores of processes, from proc(5). */
+import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
 import { readProcessStat } from '../../cli/machine/processes.ts';
@@ -54,4 +55,11 @@ export function residentBytes(pid: number): number {
   const [, kibibytes] =
     /^VmRSS:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
   return Number(kibibytes ?? 0) * 1024;
+}
+
+/** Confines these processes to the first core that this one may use. Later threads inherit that. */
+export function confineToOneCore(pids: readonly number[]): void {
+  const core = /^Cpus_allowed_list:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1]!;
+  for (const pid of pids)
+    execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', core, `${pid}`]);
 }

@@ -49,13 +49,6 @@ export type ChainShape = {
   readonly envelopeBytes: number;
 };
 
-type Chain = {
-  readonly config: ChannelConfig;
-  readonly genesis: NewBlock;
-  /** Keys of the replicas, by position. */
-  readonly signers: readonly Signer[];
-};
-
 /**
  * Writes a chain to these orderers, which must be a quorum and must never have run. Returns its
  * first blocks, up to 256 MiB.
@@ -94,7 +87,7 @@ export async function writeLongChain(
     // Otherwise the kernel would write the copies during the measurement.
     await makeDurable(join(home, 'ledger'));
   }
-  await writeCheckpoint({ config, genesis, signers }, { height, tip }, homes, ids);
+  await writeCheckpoint(config, signers, { height, tip }, homes, ids);
   return sample;
 }
 
@@ -143,14 +136,16 @@ export function* generateBlocks(
   }
 }
 
-/** Writes a stable checkpoint at the end of the chain to the journals. */
+/** Writes a stable checkpoint at the end of the chain to the journals. `signers`: the keys of the replicas, by position. */
 async function writeCheckpoint(
-  { config, genesis: { headerHash: genesis }, signers }: Chain,
+  config: ChannelConfig,
+  signers: readonly Signer[],
   { height, tip }: Pick<Store, 'height' | 'tip'>,
   homes: readonly string[],
   ids: readonly number[],
 ): Promise<void> {
   const { window, checkpointInterval, referencesMax } = config.settings;
+  const genesis = config.hash;
   const n = config.consenters.length;
   const state = new ChannelState(n, window, { height, tip: toHex(tip), lastConfigBlock: 0 });
   state.sequence = Math.ceil(height / checkpointInterval) * checkpointInterval;

@@ -1,11 +1,11 @@
 /** A built checkout of this project: this one, or another one whose orderers are compared with ours. */
-import { execFile } from 'node:child_process';
+
 import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
 import { Failure } from '../../base/failure.ts';
 import { packageFolder } from '../../base/version.ts';
-import { type Network, openNetwork } from '../../cli/network/home.ts';
+import type { Network } from '../../cli/network/home.ts';
+import { runProgram } from '../harness/servers.ts';
 
 export type Build = ReturnType<typeof buildIn>;
 
@@ -37,19 +37,17 @@ export function findBuild(path: string): Build {
   return build;
 }
 
-type Place = Pick<Network, 'home' | 'basePort'>;
-
 /** Runs `verbatim network …` of a build, for the network in this place, and returns its output. */
 export async function runNetworkCommand(
   { folder, commandLine }: Build,
   args: readonly string[],
-  place?: Place,
+  place?: Pick<Network, 'home' | 'basePort'>,
 ): Promise<string> {
   const variables = place && { VERBATIM_HOME: place.home, VERBATIM_BASE_PORT: `${place.basePort}` };
   const env = { ...process.env, ...variables };
   const command = [commandLine, 'network', ...args];
   try {
-    return (await promisify(execFile)(process.execPath, command, { env })).stdout;
+    return (await runProgram(process.execPath, command, { env })).stdout;
   } catch (error) {
     const { stderr, message } = error as Error & { readonly stderr?: string };
     throw new Failure(
@@ -62,10 +60,3 @@ export async function runNetworkCommand(
 /** True if the build has other fault models than `byzantine`. */
 export const hasFaultModels = async (build: Build): Promise<boolean> =>
   (await runNetworkCommand(build, ['init', '--help'])).includes('--fault-model');
-
-/** Creates a network with the commands of that build, because its files may have another format. */
-export async function initOtherNetwork(build: Build, place: Place, settings: object) {
-  const args = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)]);
-  await runNetworkCommand(build, ['init', ...args], place);
-  return openNetwork(place.home);
-}

@@ -10,7 +10,6 @@ import {
   parseBoolean,
   providerOption,
 } from '../../cli/terminal/output.ts';
-import { confinements } from '../harness/one-core.ts';
 import { formatCount, type Line } from '../harness/report.ts';
 import type { LoadOptions } from '../harness/request-load.ts';
 import { type Flags, integerOption, writersOption } from '../harness/subcommand.ts';
@@ -47,10 +46,12 @@ export const networkOptions = [
     10_000,
   ),
   integerOption('--keys <number>', 'writers that sign in turns (default: 1)', 1, 20_000),
+  // With `orderers`, the load has another core for itself, which it lacks when the orderers use all cores.
+  // With `all`, it shares the core of the orderers, as on a machine that has only one.
   new Option(
     '--one-core <which>',
     'confine the orderers to one core with `taskset`, or with `all` also their load',
-  ).choices(confinements),
+  ).choices(['orderers', 'all']),
   new Option(
     '--bind-to-core <true|false>',
     'the setting bindToCore of each orderer (default: false)',

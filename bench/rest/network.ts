@@ -4,16 +4,22 @@ import { join } from 'node:path';
 import { findFreeBasePort } from '../../cli/machine/addresses.ts';
 import { initNetwork } from '../../cli/network/create-network.ts';
 import { isFastPathDefault } from '../../cli/network/fast-path.ts';
-import { apiUrl, counterHome, type Network, ordererHome } from '../../cli/network/home.ts';
+import {
+  apiUrl,
+  counterHome,
+  type Network,
+  openNetwork,
+  ordererHome,
+} from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import type { LaunchOptions } from '../../cli/supervisor/supervisor.ts';
 import { Client } from '../../client/client.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { finishStart, withStarted } from '../harness/closing.ts';
-import { confineToOneCore } from '../harness/one-core.ts';
 import { requirePid } from '../harness/servers.ts';
 import { startInHome } from '../harness/temporary-home.ts';
-import { type Build, findUnbundled, initOtherNetwork, ownBuild } from './build.ts';
+import { confineToOneCore } from '../harness/usage.ts';
+import { type Build, findUnbundled, ownBuild, runNetworkCommand } from './build.ts';
 import { type NetworkOptions, ordererCountOf } from './conditions.ts';
 
 export type BenchNetwork = Awaited<ReturnType<typeof createBenchNetwork>>;
@@ -54,7 +60,13 @@ async function initBenchNetwork(home: string, options: Options): Promise<Network
   // No command creates a network with many writers, so another build has to open one of ours.
   if (build !== undefined && keys === 1) {
     const model = faultModel !== 'byzantine' && { 'fault-model': faultModel };
-    return initOtherNetwork(build, { home, basePort }, { ...settings, ...model });
+    const args = Object.entries({ ...settings, ...model }).flatMap(([name, value]) => [
+      `--${name}`,
+      String(value),
+    ]);
+    // The files of that build may have another format, so its own command writes them.
+    await runNetworkCommand(build, ['init', ...args], { home, basePort });
+    return openNetwork(home);
   }
   const others = Array.from({ length: keys - 1 }, () => generateSigner('ed25519'));
   const { fastPath = isFastPathDefault, proofs = true } = options;

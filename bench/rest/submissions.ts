@@ -13,7 +13,7 @@ import {
   type Outcome,
   type PreparedRequest,
   RequestSender,
-} from '../harness/request-sender.ts';
+} from '../harness/request-load.ts';
 
 const responseBytesMax = 1 << 26;
 

@@ -53,17 +53,15 @@ const stageByState: ReadonlyMap<string, Stage | 'idle'> = new Map([
 export function countSamples(nodes: readonly ProfileNode[]): Map<Stage, number> {
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const counts = new Map<Stage, number>();
-  const pending: { readonly node: ProfileNode; readonly caller: Stage | undefined }[] = [];
-  const [root] = nodes;
-  if (root !== undefined) pending.push({ node: root, caller: undefined });
-  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
-    const { callFrame, hitCount = 0, children = [] } = next.node;
-    const ownStage = stageOf(callFrame) ?? next.caller;
-    const isHttp = ownStage === undefined && /^node:(_http|internal\/http)/.test(callFrame.url);
-    const stage = isHttp ? 'HTTP and REST' : ownStage;
+  // V8 records at most 255 frames of a stack, which bounds the recursion.
+  const visit = (node: ProfileNode, caller?: Stage): void => {
+    const { callFrame, hitCount = 0, children = [] } = node;
+    const isHttp = /^node:(_http|internal\/http)/.test(callFrame.url);
+    const stage = stageOf(callFrame) ?? caller ?? (isHttp ? 'HTTP and REST' : undefined);
     const counted = stageByState.get(callFrame.functionName) ?? stage ?? 'other JavaScript';
     if (counted !== 'idle') counts.set(counted, (counts.get(counted) ?? 0) + hitCount);
-    for (const id of children) pending.push({ node: byId.get(id)!, caller: stage });
-  }
+    for (const id of children) visit(byId.get(id)!, stage);
+  };
+  if (nodes[0] !== undefined) visit(nodes[0]);
   return counts;
 }
