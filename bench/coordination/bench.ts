@@ -161,6 +161,10 @@ async function measureAll(services: readonly Service[], run: Run, nodes: number)
   return results;
 }
 
+type Report = Awaited<ReturnType<typeof measure>> & {
+  nodes?: number;
+  zooKeeperHeapMiB?: number | undefined;
+};
 type Result = Partial<Figures> & {
   readonly service: string;
   readonly tree?: Awaited<ReturnType<typeof measureTree>>;
@@ -197,7 +201,7 @@ function listRows(nodes: number, { tree }: Result) {
   ];
 }
 
-function describe(report: Awaited<ReturnType<typeof measure>>): Text {
+function describe(report: Report): Text {
   const { dataBytes, warmupSeconds, seconds, rounds } = report;
   const timing = `${seconds} s of each load after one warm-up of ${warmupSeconds} s, rounds: ${rounds}`;
   const orderers = `${ordererCountOf(report)} orderers, fault model ${report.faultModel}`;

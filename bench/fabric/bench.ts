@@ -8,7 +8,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { operationsPort } from '../../cli/fabric/home.ts';
-import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { joinParts, loadPart, measureContest, type Target } from '../harness/contest.ts';
 import { type ChannelHost, measureIdleChannels } from '../harness/idle.ts';
 import { withLoad } from '../harness/load-processes.ts';
@@ -24,16 +23,13 @@ import {
 import { findExecutable, isHealthy, waitUntil } from '../harness/servers.ts';
 import { withHome } from '../harness/temporary-home.ts';
 import { startClock, sum } from '../harness/usage.ts';
-import { ordererCountOf } from '../rest/conditions.ts';
+import { type NetworkOptions, ordererCountOf } from '../rest/conditions.ts';
 import { type LoadKind, loadKindsOf, planBroadcasts, type Turn } from './load.ts';
 import { createNetwork, hostOrderers } from './network.ts';
 
-export type FabricOptions = {
+type FabricOptions = Pick<NetworkOptions, 'orderers' | 'faultModel' | 'workers'> & {
   /** Size of one envelope in bytes. */
   readonly size?: number;
-  readonly orderers?: number;
-  readonly faultModel: FaultModelName;
-  readonly workers?: number;
   readonly connections?: number;
   readonly compare?: string;
   readonly rounds?: number;
