@@ -8,22 +8,13 @@ import { hasCode, rateLimit, setToken } from './api.ts';
 import { drawChildren } from './dom.ts';
 import { isBlockNumber } from './format.ts';
 import { Monitor } from './monitor.ts';
-import { noChannelCodes, type Page, signInCodes } from './page.ts';
+import { noChannelCodes, signInCodes } from './page.ts';
 import { createPage, readPlace } from './router.ts';
 import { drawShell } from './shell.ts';
 
 const pollIntervalMs = 1000;
 /** While the orderer cannot be used, the interval doubles up to this. */
 const retryIntervalMsMax = 4000;
-
-/** A page from its opening until the user leaves it. */
-type Visit = {
-  readonly path: string;
-  readonly page: Page;
-  readonly leaving: AbortController;
-  /** The end of the refreshes that were requested so far. */
-  queue: Promise<void>;
-};
 
 let monitor = new Monitor();
 let visit = openPage();
@@ -34,7 +25,8 @@ let intervalMs = pollIntervalMs;
 /** Undefined during a poll. */
 let timer: number | undefined;
 
-function openPage(): Visit {
+/** A page from its opening until the user leaves it. `queue` is the end of the refreshes that were requested so far. */
+function openPage() {
   const { path } = readPlace();
   const leaving = new AbortController();
   const getNumber = (name: string) => {

@@ -110,3 +110,13 @@ export function drawError(error: unknown, status?: Status): Child {
 export function emptyState(title: string, ...content: readonly Child[]): Child {
   return element('div.empty', { role: 'status' }, h('p.empty-title', title), content);
 }
+
+/** Loads the code that decodes and verifies blocks. It is two thirds of all, and few pages need it. */
+export async function loadLedger() {
+  try {
+    return (await import('./ledger/ledger.ts')).ledger;
+  } catch {
+    // A browser does not repeat a failed import.
+    throw new Error('A script of this page could not be loaded. Reload the page.');
+  }
+}

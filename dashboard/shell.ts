@@ -1,5 +1,14 @@
 /** Everything around a page: search, the state of the connection, notices, and the curl lines. */
-import { card, command, frame, icon, notice, searchInput, type Tone } from '../api/pages/layout.ts';
+import {
+  button,
+  card,
+  command,
+  frame,
+  icon,
+  notice,
+  searchInput,
+  type Tone,
+} from '../api/pages/layout.ts';
 import { type Child, element, h, link, makeVisible, prose } from '../api/pages/markup.ts';
 import { messageOf } from '../base/attempt.ts';
 import {
@@ -111,8 +120,7 @@ function drawTools(shell: Shell): Child {
         h('span.wide', state),
         icon(isPaused ? 'M5 3.5v9L12 8z' : 'M6 4v8M10 4v8'),
       ),
-    getToken() !== undefined &&
-      element('button.sign-out', { type: 'button', onclick: () => onToken(undefined) }, 'Sign out'),
+    getToken() !== undefined && button('Sign out', () => onToken(undefined)),
   ];
 }
 

@@ -7,16 +7,7 @@ export type Encoded = { readonly type: string } & Readonly<
   Record<'br' | 'gzip' | 'identity', Uint8Array>
 >;
 
-export type Assets = {
-  /** By file name, which contains a hash of the content. */
-  readonly files: ReadonlyMap<string, Encoded>;
-  /** Names of the first script, of the chunks that it imports at once, and of the style sheet. */
-  readonly script: string;
-  readonly chunks: readonly string[];
-  readonly style: string;
-  /** The text of `dashboard/boot.ts`, which is part of each page. */
-  readonly bootScript: string;
-};
+export type Assets = NonNullable<ReturnType<typeof readAssets>>;
 
 let builtAssets: Assets | undefined;
 
@@ -26,7 +17,7 @@ export function getAssets(): Assets | undefined {
   return builtAssets;
 }
 
-export function readAssets(folder: string): Assets | undefined {
+export function readAssets(folder: string) {
   const read = (name: string) => readFileSync(join(folder, name));
   const readEncoded = (name: string): Encoded => ({
     type: `text/${name.endsWith('.css') ? 'css' : 'javascript'}; charset=utf-8`,
@@ -41,10 +32,13 @@ export function readAssets(folder: string): Assets | undefined {
     };
     const named = (start: string) => files.filter((name) => name.startsWith(start));
     return {
+      /** By file name, which contains a hash of the content. */
       files: new Map(files.map((name) => [name, readEncoded(name)])),
+      /** Names of the first script, of the chunks that it imports at once, and of the style sheet. */
       script: named('main-').join(),
       chunks: named('chunk-'),
       style: named('style-').join(),
+      /** The text of `dashboard/boot.ts`, which is part of each page. */
       bootScript,
     };
   } catch (error) {

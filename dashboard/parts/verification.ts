@@ -18,9 +18,8 @@ import { cleanPasted, formatSize, isDigest } from '../format.ts';
 import type { CheckedProof, ShownTransaction } from '../ledger/inclusion.ts';
 import type { Trust } from '../ledger/trusted-configs.ts';
 import type { Shown } from '../ledger/verify.ts';
-import { loadLedger } from '../load-ledger.ts';
 import type { Status } from '../monitor.ts';
-import type { PageContext } from '../page.ts';
+import { loadLedger, type PageContext } from '../page.ts';
 import { PasteError, type StepName, type StepResult, steps } from '../steps.ts';
 import { readStored, writeStored } from '../storage.ts';
 

@@ -4,19 +4,12 @@ import { type Child, element, h, link, prose } from '../markup.ts';
 import type { Content, OpenApiDocument, Operation, Parameter } from './document.ts';
 import { drawMeaning, drawMembers } from './schemas.ts';
 
-type Endpoint = {
-  readonly id: string;
-  readonly method: string;
-  readonly path: string;
-  /** The path of the same operation that names a channel. */
-  readonly channelPath: string | undefined;
-  readonly operation: Operation;
-};
+type Endpoint = ReturnType<typeof listEndpoints>[number];
 
 const channelPrefix = '/v1/channels/{channel}';
 
 /** An operation of a channel has two paths, and is listed once. */
-export function listEndpoints({ paths }: OpenApiDocument): Endpoint[] {
+export function listEndpoints({ paths }: OpenApiDocument) {
   return Object.entries(paths)
     .filter(
       ([path]) => !(path.startsWith(channelPrefix) && path.replace(channelPrefix, '/v1') in paths),
@@ -28,6 +21,7 @@ export function listEndpoints({ paths }: OpenApiDocument): Endpoint[] {
           id: [method, ...(path.match(/\w+/g) ?? ['root'])].join('-'),
           method: method.toUpperCase(),
           path,
+          /** The path of the same operation that names a channel. */
           channelPath: other !== path && other in paths ? other : undefined,
           operation,
         };
