@@ -1,3 +1,4 @@
+/** The tables of `verbatim bench report` that have ratios: for other settings, for proofs, and for commands. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,3 +1,4 @@
+/** Starts Fabric's program `peer` in the network of a benchmark, and deploys the chaincode. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
