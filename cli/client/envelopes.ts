@@ -2,14 +2,13 @@
 import { accessSync, constants, createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Command } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { createEnvelope, type EnvelopeOptions } from '../../client/create-envelope.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { defaultMsp } from '../network/card-file.ts';
 import { clientMsp, findNetwork, keyFile, networkHome } from '../network/home.ts';
 import { readingSettings } from '../terminal/file-errors.ts';
-import type { FlagsOf } from '../terminal/output.ts';
+import { type CommandTexts, defineCommand, type FlagsOf } from '../terminal/output.ts';
 import { findOwnAnchor, findPass } from './anchors.ts';
 import { channelInUrls, channelOption } from './connection.ts';
 import { isBlank, readLines } from './lines.ts';
@@ -213,8 +212,8 @@ export async function* groupEnvelopes<Item extends { readonly envelope: Uint8Arr
 }
 
 /** Creates a command with the options that select the signing identity. */
-export function writerCommand(name: string) {
-  return new Command(name)
+export function writerCommand(...texts: CommandTexts) {
+  return defineCommand(...texts)
     .option('--key <file>', "private key in PEM (default: that of the network's client)")
     .option(
       '--msp-folder <folder>',

@@ -1,7 +1,7 @@
 /** `access` and `clients` of both kinds of network, and `network tls`: which clients may use the orderers, and how they connect. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Argument, Command } from 'commander';
+import { Argument } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { withLock } from '../machine/processes.ts';
@@ -14,7 +14,7 @@ import {
   networkHome,
   openNetwork,
 } from '../network/home.ts';
-import { exampleHelp, printTable } from '../terminal/output.ts';
+import { defineCommand, exampleHelp, printTable } from '../terminal/output.ts';
 import { type AccessKind, type ClientsNetwork, clientsCommand } from './clients.ts';
 
 const meanings: Readonly<Record<Access, string>> = {
@@ -35,8 +35,10 @@ function findMemberServer({ command }: AccessKind): ClientsNetwork | undefined {
 }
 
 const accessCommand = (kind: AccessKind) =>
-  new Command('access')
-    .description('show or set which clients may use the orderers; the orderers keep running')
+  defineCommand(
+    'access',
+    'show or set which clients may use the orderers; the orderers keep running',
+  )
     .addArgument(new Argument('[rule]', 'see below').choices(Object.keys(meanings) as Access[]))
     .addHelpText(
       'after',
@@ -64,8 +66,10 @@ const accessCommand = (kind: AccessKind) =>
       );
     });
 
-export const tlsCommand = new Command('tls')
-  .description('turn TLS on or off for the API and the metrics of a stopped network')
+export const tlsCommand = defineCommand(
+  'tls',
+  'turn TLS on or off for the API and the metrics of a stopped network',
+)
   .option(
     '--certificate <file>',
     'certificate of the orderers, followed by those of intermediate CAs',

@@ -2,7 +2,6 @@
 
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Command } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { type Addresses, addressesError } from '../../ledger/config/addresses.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
@@ -15,20 +14,19 @@ import { mostFrequent } from '../members/remote-settings.ts';
 import { findNetwork, networkHome, openNetwork } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
 import { restRemedy } from '../network/recommended-settings.ts';
-import { exampleHelp } from '../terminal/output.ts';
+import { defineCommand } from '../terminal/output.ts';
 import { changeCommand, ordererArgument } from './change-command.ts';
 
-export const addressCommand = new Command('address')
-  .description('set the addresses of a new or moved orderer in the settings on this machine')
+export const addressCommand = defineCommand(
+  'address',
+  'set the addresses of a new or moved orderer in the settings on this machine',
+  'verbatim network address 5 --api 10.0.0.5:8001 --transport 10.0.0.5:7001',
+)
   .argument(...ordererArgument)
   .option('--api <host:port>', 'address of its API')
   .option('--transport <host:port>', 'its address for the other orderers')
   .option('--fallback <host:port>', 'its address for the fallback to TCP, with verbs')
   .option('--home <folder>', 'folder of the orderer to change (default: all on this machine)')
-  .addHelpText(
-    'after',
-    exampleHelp('verbatim network address 5 --api 10.0.0.5:8001 --transport 10.0.0.5:7001'),
-  )
   .action(async (id, { home, ...addresses }) => {
     if (Object.keys(addresses).length === 0)
       throw new Failure('usage', 'Name at least one of --api, --transport and --fallback.');
@@ -52,13 +50,14 @@ export const addressCommand = new Command('address')
     }
   });
 
-export const publishCommand = changeCommand('publish')
-  .description('list the addresses of all orderers in the chain, so that other parties can join')
-  .addHelpText('after', exampleHelp('verbatim network publish'))
-  .action(async ({ key }) => {
-    await changeNetwork(key, publishAddresses);
-    console.log('All channels list the addresses of their orderers.');
-  });
+export const publishCommand = changeCommand(
+  'publish',
+  'list the addresses of all orderers in the chain, so that other parties can join',
+  'verbatim network publish',
+).action(async ({ key }) => {
+  await changeNetwork(key, publishAddresses);
+  console.log('All channels list the addresses of their orderers.');
+});
 
 function findFolders(): string[] {
   const installed = findNetwork() ? [] : findInstalledFolders(networkHome());

@@ -5,7 +5,6 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { Command } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { syncEntry } from '../../base/io/durable-folder.ts';
 import { administratorKeys } from '../../ledger/config/administrators.ts';
@@ -19,7 +18,7 @@ import { fetchConfigs, prepareChange } from '../channel/network-channels.ts';
 import { fingerprintOf, requireOwnRules } from '../channel/writers.ts';
 import { writeSecret } from '../machine/durable-files.ts';
 import { clientMsp, keyFile } from '../network/home.ts';
-import { exampleHelp, printJson, printTable } from '../terminal/output.ts';
+import { defineCommand, printJson, printTable } from '../terminal/output.ts';
 import { changeCommand } from './change-command.ts';
 import { readPublicKey } from './writers.ts';
 
@@ -33,10 +32,12 @@ function requireAdministrator(survey: Survey): Survey {
 const withSurvey = <T>(key: string | undefined, change: (survey: Survey) => Promise<T>) =>
   changeNetwork(key, (survey) => change(requireAdministrator(survey)));
 
-const list = new Command('list')
-  .description('list the keys of the administrator in each channel')
+const list = defineCommand(
+  'list',
+  'list the keys of the administrator in each channel',
+  'verbatim network administrator list',
+)
   .option('--json', 'print JSON')
-  .addHelpText('after', exampleHelp('verbatim network administrator list'))
   .action(async ({ json }) => {
     const survey = requireAdministrator(await surveyNetwork());
     const configs = await fetchConfigs(survey);
@@ -51,16 +52,13 @@ const list = new Command('list')
     else printTable(rows);
   });
 
-const replace = changeCommand('replace')
-  .description('replace the main key in all channels; run it again after an interruption')
+const replace = changeCommand(
+  'replace',
+  'replace the main key in all channels; run it again after an interruption',
+  'verbatim network administrator replace',
+  'verbatim network administrator replace --key spare.pem',
+)
   .argument('[file]', "the new private key; created if it is missing (default: the network's)")
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim network administrator replace',
-      'verbatim network administrator replace --key spare.pem',
-    ),
-  )
   .action(async (target, { key }) => {
     const { file, former } = await withSurvey(key, (each) => replaceAdministrator(each, target));
     console.log(`All channels list the administrator's key in ${file}. Back it up.`);
@@ -70,26 +68,31 @@ const replace = changeCommand('replace')
       );
   });
 
-const addSpare = changeCommand('add-spare')
-  .description('list a second key with the same rights in all channels, or replace it')
+const addSpare = changeCommand(
+  'add-spare',
+  'list a second key with the same rights in all channels, or replace it',
+  'verbatim network administrator add-spare spare.pub',
+)
   .argument('<file>', 'its public key in PEM')
-  .addHelpText('after', exampleHelp('verbatim network administrator add-spare spare.pub'))
   .action(async (file, { key }) => {
     const pem = readPublicKey(file);
     await withSurvey(key, (survey) => setSpare(survey, pem));
     console.log(`All channels list the spare key ${fingerprintOf(pem)}. Use it with --key.`);
   });
 
-const removeSpare = changeCommand('remove-spare')
-  .description('remove the spare key from all channels')
-  .addHelpText('after', exampleHelp('verbatim network administrator remove-spare'))
-  .action(async ({ key }) => {
-    await withSurvey(key, (survey) => setSpare(survey, undefined));
-    console.log('No channel lists a spare key.');
-  });
+const removeSpare = changeCommand(
+  'remove-spare',
+  'remove the spare key from all channels',
+  'verbatim network administrator remove-spare',
+).action(async ({ key }) => {
+  await withSurvey(key, (survey) => setSpare(survey, undefined));
+  console.log('No channel lists a spare key.');
+});
 
-export const administratorCommand = new Command('administrator')
-  .description("list or replace the administrator's key, and a spare one")
+export const administratorCommand = defineCommand(
+  'administrator',
+  "list or replace the administrator's key, and a spare one",
+)
   .addCommand(list, { isDefault: true })
   .addCommand(replace)
   .addCommand(addSpare)

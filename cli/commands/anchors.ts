@@ -1,5 +1,4 @@
 /** `verbatim get anchor`, `verbatim get pass` and `verbatim verify anchor`. */
-import { Command } from 'commander';
 import { armoredBytesMax } from '../../base/armor.ts';
 import { configAt, configsUpTo, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -12,6 +11,7 @@ import { genesisOption, ordererUrls, readTrustedGenesis } from '../client/connec
 import { reportingRejection } from '../client/saved-files.ts';
 import { openSigner, signingCommand } from '../consortium/signer.ts';
 import {
+  defineCommand,
   exampleHelp,
   integerParser,
   parseWholeNumber,
@@ -24,11 +24,13 @@ function describeAnchor(config: VerifiedConfig): string {
   return `Anchor ${anchorId(config)}: block ${config.block} of the channel ${config.channel}${members ? `, with the members ${members}` : ''}.`;
 }
 
-export const getAnchor = new Command('anchor')
-  .description('print the config in force as a trust anchor, which takes the place of block 0')
+export const getAnchor = defineCommand(
+  'anchor',
+  'print the config in force as a trust anchor, which takes the place of block 0',
+  'verbatim get anchor > main.anchor',
+)
   .addOption(genesisOption())
   .option('--block <number>', 'the config after this block', parseWholeNumber)
-  .addHelpText('after', exampleHelp('verbatim get anchor > main.anchor'))
   .action(async ({ genesis, block = Number.POSITIVE_INFINITY }) => {
     const survey = await confirmChain(ordererUrls(), { genesis: readTrustedGenesis(genesis) });
     const config = configAt(survey.config, block + 1);
@@ -47,11 +49,13 @@ export const getPass = signingCommand('pass')
     await printPass(config, flags.days, openSigner(flags));
   });
 
-export const verifyAnchor = new Command('anchor')
-  .description('print the id of a trust anchor, and verify that it descends from the trusted one')
+export const verifyAnchor = defineCommand(
+  'anchor',
+  'print the id of a trust anchor, and verify that it descends from the trusted one',
+  'verbatim verify anchor main.anchor --genesis genesis.block',
+)
   .argument('<file>')
   .addOption(genesisOption())
-  .addHelpText('after', exampleHelp('verbatim verify anchor main.anchor --genesis genesis.block'))
   .action((file, { genesis }) =>
     reportingRejection(async (saved) => {
       const bytes = await saved.readBytes(

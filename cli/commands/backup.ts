@@ -2,7 +2,7 @@
 import { createReadStream, existsSync, rmSync, statSync } from 'node:fs';
 import { open, realpath } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
-import { Command, Option } from 'commander';
+import { Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { renameDurably, syncFile } from '../../base/io/durable-folder.ts';
 import { nameUnfinished, removeUnfinished } from '../../base/io/durable-write.ts';
@@ -15,7 +15,7 @@ import { planRestore, type RestorePlan } from '../backup/targets.ts';
 import { asOwner } from '../machine/orderer-folder.ts';
 import { withLock } from '../machine/processes.ts';
 import { unitHome } from '../machine/unit.ts';
-import { exampleHelp, parseOrdererId } from '../terminal/output.ts';
+import { defineCommand, parseOrdererId } from '../terminal/output.ts';
 
 const homeOption = () =>
   new Option(
@@ -28,8 +28,12 @@ const describeChannels = ({ channels }: Pick<Contents, 'channels'>): string =>
     .map(({ name, oldest, height }) => `blocks ${oldest} to ${height - 1} of channel "${name}"`)
     .join(', ');
 
-const backup = new Command('backup')
-  .description('copy and verify the chain and the keys of an orderer, while it runs')
+const backup = defineCommand(
+  'backup',
+  'copy and verify the chain and the keys of an orderer, while it runs',
+  'verbatim server backup monday.backup',
+  'verbatim server backup - --home /var/lib/verbatim/orderer2 | gzip > monday.backup.gz',
+)
   .argument('<file>', 'the backup; - for standard output')
   .addOption(homeOption())
   .option(
@@ -38,13 +42,6 @@ const backup = new Command('backup')
     parseOrdererId,
   )
   .option('--without-keys', 'leave out all private keys and tokens')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim server backup monday.backup',
-      'verbatim server backup - --home /var/lib/verbatim/orderer2 | gzip > monday.backup.gz',
-    ),
-  )
   .action(async (file, flags) => {
     const source = await findSource(flags.home, flags.orderer);
     const write = (output: Output) => writeBackup(source, output, flags.withoutKeys);
@@ -112,8 +109,13 @@ async function isReplaceable(file: string): Promise<boolean> {
   return start.length === 0 || start.equals(magic);
 }
 
-const restoreCommand = new Command('restore')
-  .description('put a backup back into a stopped orderer, so that it cannot vote twice')
+const restoreCommand = defineCommand(
+  'restore',
+  'put a backup back into a stopped orderer, so that it cannot vote twice',
+  'verbatim server restore monday.backup',
+  'verbatim server restore monday.backup --orderer 1 2 3 4',
+  'verbatim server restore monday.backup --orderer 1 2 3 4 --channel trade',
+)
   .argument('<file>', 'the backup; - for standard input')
   .addOption(homeOption())
   .option(
@@ -123,14 +125,6 @@ const restoreCommand = new Command('restore')
   )
   .option('--channel <names...>', 'only these channels (default: all in the backup)')
   .option('--check', 'only verify the backup')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim server restore monday.backup',
-      'verbatim server restore monday.backup --orderer 1 2 3 4',
-      'verbatim server restore monday.backup --orderer 1 2 3 4 --channel trade',
-    ),
-  )
   .action(async (file, { home, orderer, channel: channels, check }) => {
     if (file !== '-' && statSync(file).isDirectory())
       throw new Failure(

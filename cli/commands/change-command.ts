@@ -1,5 +1,5 @@
 /** What an owner's commands that change a config share: the key, the channel, and what a member uses in their place. */
-import { Command, type CommandUnknownOpts } from 'commander';
+import type { CommandUnknownOpts } from 'commander';
 import { attempt } from '../../base/attempt.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import {
@@ -12,20 +12,26 @@ import {
 import { requireOwner, setMemberForm } from '../channel/config-change.ts';
 import { findOwnAnchor } from '../client/anchors.ts';
 import { channelOption } from '../client/connection.ts';
-import { type FlagsOf, parseOrdererId } from '../terminal/output.ts';
+import {
+  type CommandTexts,
+  defineCommand,
+  type FlagsOf,
+  parseOrdererId,
+} from '../terminal/output.ts';
 
 export type ChangeFlags = FlagsOf<typeof channelCommand>;
 
 /** Creates a command that changes a channel config. */
-export function changeCommand(name: string) {
-  return new Command(name).option(
+export function changeCommand(...texts: CommandTexts) {
+  return defineCommand(...texts).option(
     '--key <file>',
     "private key of the administrator (default: the network's)",
   );
 }
 
 /** The same, for a change of one channel. */
-export const channelCommand = (name: string) => changeCommand(name).addOption(channelOption());
+export const channelCommand = (...texts: CommandTexts) =>
+  changeCommand(...texts).addOption(channelOption());
 
 export const ordererArgument = ['<orderer>', 'number of the orderer', parseOrdererId] as const;
 

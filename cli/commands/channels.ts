@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { Command } from 'commander';
 import { attempt } from '../../base/attempt.ts';
 import { Failure, throwFailures } from '../../base/failure.ts';
 import { syncEntry } from '../../base/io/durable-folder.ts';
@@ -34,7 +33,7 @@ import { describeRisk, restRemedy } from '../network/recommended-settings.ts';
 import { listInstances } from '../restart/rest-block.ts';
 import {
   countersOption,
-  exampleHelp,
+  defineCommand,
   fastPathOption,
   faultModelOption,
   printJson,
@@ -43,10 +42,12 @@ import {
 } from '../terminal/output.ts';
 import { changeCommand } from './change-command.ts';
 
-const list = new Command('list')
-  .description('list the channels, and the orderers that are ready in each')
+const list = defineCommand(
+  'list',
+  'list the channels, and the orderers that are ready in each',
+  'verbatim network channels list',
+)
   .option('--json', 'print JSON')
-  .addHelpText('after', exampleHelp('verbatim network channels list'))
   .action(async ({ json }) => {
     const survey = await surveyNetwork();
     const { home, config } = survey;
@@ -77,20 +78,17 @@ const list = new Command('list')
     else printTable(channels.map((channel) => ({ ...channel, genesis: channel.genesis ?? '-' })));
   });
 
-const add = changeCommand('add')
-  .description('create a channel on all orderers; run it again for an orderer that was down')
+const add = changeCommand(
+  'add',
+  'create a channel on all orderers; run it again for an orderer that was down',
+  'verbatim network channels add trade',
+  'echo hello | verbatim submit --channel trade',
+)
   .argument('<name>', 'lowercase letters, digits, dots and hyphens')
   .addOption(writersOption())
   .addOption(fastPathOption())
   .addOption(faultModelOption('that of the first channel'))
   .addOption(countersOption())
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim network channels add trade',
-      'echo hello | verbatim submit --channel trade',
-    ),
-  )
   .action((name, options) => {
     requireChannelName(name, 'Channel');
     return changeNetwork(options.key, async (survey) => {
@@ -112,19 +110,23 @@ const add = changeCommand('add')
     });
   });
 
-const remove = changeCommand('remove')
-  .description("delete a channel at all orderers; without the administrator's key, after a week")
+const remove = changeCommand(
+  'remove',
+  "delete a channel at all orderers; without the administrator's key, after a week",
+  'verbatim network channels remove trade --yes',
+)
   .argument('<name>', 'its name')
   .option('--yes', 'delete it; without this option, the command only says what it would delete')
-  .addHelpText('after', exampleHelp('verbatim network channels remove trade --yes'))
   .action(async (name, flags) => {
     requireChannelName(name, 'Channel');
     await changeNetwork(flags.key, (survey) => removeChannel(survey, name, flags));
     console.log(`Channel "${name}" was removed.`);
   });
 
-export const channelsCommand = new Command('channels')
-  .description('list, add and remove channels: separate chains on the same orderers')
+export const channelsCommand = defineCommand(
+  'channels',
+  'list, add and remove channels: separate chains on the same orderers',
+)
   .addCommand(list, { isDefault: true })
   .addCommand(add)
   .addCommand(remove);

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import { anyoneName, type ClientEntry, keyNamePrefix } from '../../api/access/client-list.ts';
 import { type Role, roles } from '../../api/access/roles.ts';
 import { exitCodes, Failure } from '../../base/failure.ts';
@@ -20,7 +20,7 @@ import {
 } from '../network/clients.ts';
 import { type Access, clientsFile, tokenFile } from '../network/home.ts';
 import { requireDestination } from '../ssh/connection.ts';
-import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
+import { defineCommand, integerParser, printJson, printTable } from '../terminal/output.ts';
 
 export type ClientsNetwork = {
   readonly home: string;
@@ -123,8 +123,13 @@ function parseRoles(text: string, previous: readonly Role[] = []): Role[] {
 }
 
 const addCommand = (kind: AccessKind) =>
-  new Command('add')
-    .description('add a client, and print its token; only the hash of the token is stored')
+  defineCommand(
+    'add',
+    'add a client, and print its token; only the hash of the token is stored',
+    `${kind.command} clients add billing --role writer > billing.token`,
+    `${kind.command} clients add audit --role reader --common-name audit.example.com`,
+    `${kind.command} clients add anyone --role reader`,
+  )
     .argument('<name>', `its name; "${anyoneName}" stands for clients without credentials`)
     .requiredOption(
       '--role <roles>',
@@ -145,14 +150,6 @@ const addCommand = (kind: AccessKind) =>
     .option('--replace', 'replace a client of this name; its previous token no longer works')
     .addOption(sshOption(kind))
     .option(...fileOption)
-    .addHelpText(
-      'after',
-      exampleHelp(
-        `${kind.command} clients add billing --role writer > billing.token`,
-        `${kind.command} clients add audit --role reader --common-name audit.example.com`,
-        `${kind.command} clients add anyone --role reader`,
-      ),
-    )
     .action((name, flags) =>
       changeRepeatably(kind, flags, `add ${name}`, async (wasInterrupted, begin) => {
         const { role, commonName, requestsPerSecond, replace } = flags;
@@ -179,12 +176,14 @@ const addCommand = (kind: AccessKind) =>
     );
 
 const removeCommand = (kind: AccessKind) =>
-  new Command('remove')
-    .description('remove a client; its next request is rejected, and its streams end')
+  defineCommand(
+    'remove',
+    'remove a client; its next request is rejected, and its streams end',
+    `${kind.command} clients remove billing`,
+  )
     .argument('<name>', 'its name')
     .addOption(sshOption(kind))
     .option(...fileOption)
-    .addHelpText('after', exampleHelp(`${kind.command} clients remove billing`))
     .action((name, flags) =>
       changeRepeatably(kind, flags, `remove ${name}`, async (wasInterrupted, begin) => {
         await changeClients(kind, flags, async (entries) => {
@@ -204,26 +203,25 @@ const removeCommand = (kind: AccessKind) =>
     );
 
 const renewCommand = (kind: AccessKind) =>
-  new Command('renew')
-    .description("replace the command line's token by one that no orderer can use at the others")
-    .addHelpText('after', exampleHelp(`${kind.command} clients renew`))
-    .action(async () => {
-      const { home } = kind.open();
-      await changeClients(kind, {}, (entries) => renewToken(home, entries, kind.findUrls()));
-      console.log(
-        `${tokenFile(home)} has a new token, which commands do not send. Replace all copies of the old one.`,
-      );
-    });
+  defineCommand(
+    'renew',
+    "replace the command line's token by one that no orderer can use at the others",
+    `${kind.command} clients renew`,
+  ).action(async () => {
+    const { home } = kind.open();
+    await changeClients(kind, {}, (entries) => renewToken(home, entries, kind.findUrls()));
+    console.log(
+      `${tokenFile(home)} has a new token, which commands do not send. Replace all copies of the old one.`,
+    );
+  });
 
 const describeName = (name: string): string =>
   name.startsWith(keyNamePrefix) ? 'key' : `certificate ${JSON.stringify(name)}`;
 
 const listCommand = (kind: AccessKind) =>
-  new Command('list')
-    .description('list the clients with their roles')
+  defineCommand('list', 'list the clients with their roles', `${kind.command} clients list`)
     .option('--json', 'print JSON')
     .option(...fileOption)
-    .addHelpText('after', exampleHelp(`${kind.command} clients list`))
     .action((flags) => {
       const file = findFile(kind, flags);
       if (flags.file !== undefined && !existsSync(file))
@@ -247,10 +245,12 @@ const listCommand = (kind: AccessKind) =>
     });
 
 const copyCommand = (kind: AccessKind) =>
-  new Command('copy')
-    .description("copy clients.json, orderers.token and ca.pem to the orderers' machines by ssh")
+  defineCommand(
+    'copy',
+    "copy clients.json, orderers.token and ca.pem to the orderers' machines by ssh",
+    `${kind.command} clients copy`,
+  )
     .addOption(sshOption(kind))
-    .addHelpText('after', exampleHelp(`${kind.command} clients copy`))
     .action(async ({ ssh }) => {
       const { home, hosts } = kind.open();
       if (hosts === undefined)
@@ -261,9 +261,11 @@ const copyCommand = (kind: AccessKind) =>
     });
 
 export function clientsCommand(kind: AccessKind) {
-  const command = new Command('clients')
-    .description('list, add and remove the clients of the API, with their tokens and roles')
-    .addHelpText('after', exampleHelp(`${kind.command} clients add billing --role writer`))
+  const command = defineCommand(
+    'clients',
+    'list, add and remove the clients of the API, with their tokens and roles',
+    `${kind.command} clients add billing --role writer`,
+  )
     .addCommand(listCommand(kind), { isDefault: true })
     .addCommand(addCommand(kind))
     .addCommand(removeCommand(kind));

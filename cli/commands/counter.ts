@@ -1,6 +1,6 @@
 /** `verbatim server counter …`: creates, runs and inspects the trusted counter of one orderer. */
 import { statSync } from 'node:fs';
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { askCounter } from '../../counter/client.ts';
@@ -15,7 +15,7 @@ import {
 import { runInForeground } from '../machine/dependent-program.ts';
 import { counterProgram } from '../machine/launch.ts';
 import { fileFailure } from '../terminal/file-errors.ts';
-import { exampleHelp } from '../terminal/output.ts';
+import { defineCommand } from '../terminal/output.ts';
 import { seedCounter, seedOwnCounter } from '../volume/seed-counter.ts';
 import { recordsAt } from '../volume/seed-records.ts';
 
@@ -55,13 +55,12 @@ function requireHome(home: string | undefined): string {
   return home;
 }
 
-const create = new Command('create')
-  .description('create key and state of a counter, and print its entry for a config')
+const create = defineCommand(
+  'create',
+  'create key and state of a counter, and print its entry for a config',
+  'verbatim server counter create --home /var/lib/verbatim-counter/1',
+)
   .addOption(homeOption().makeOptionMandatory())
-  .addHelpText(
-    'after',
-    exampleHelp('verbatim server counter create --home /var/lib/verbatim-counter/1'),
-  )
   .action(async ({ home }) => {
     const member = await explaining('configuration', () => createCounter(home)).catch((error) => {
       // The shell has emptied the file of the entry, if the command is repeated.
@@ -72,11 +71,13 @@ const create = new Command('create')
     printMember(member);
   });
 
-const run = new Command('run')
-  .description('run a counter in the foreground')
+const run = defineCommand(
+  'run',
+  'run a counter in the foreground',
+  'verbatim server counter run --home .verbatim/counter1',
+)
   .addOption(homeOption().makeOptionMandatory())
   .option('--socket <path>', 'where it listens (default: `socket` in its folder)')
-  .addHelpText('after', exampleHelp('verbatim server counter run --home .verbatim/counter1'))
   .action(async ({ home, socket }) => {
     const args = [counterProgram, '--home', home, ...(socket ? ['--socket', socket] : [])];
     // A counter must run as the user that owns its folder, so root changes to that user.
@@ -84,15 +85,14 @@ const run = new Command('run')
     await runInForeground(args, owner ? { uid: owner.uid, gid: owner.gid } : {});
   });
 
-const show = new Command('show')
-  .description('print the entry that a config must have for this counter: <key>:<instance>')
+const show = defineCommand(
+  'show',
+  'print the entry that a config must have for this counter: <key>:<instance>',
+  'verbatim server counter show --home .verbatim/counter1 --channel verbatim',
+)
   .addOption(homeOption())
   .addOption(socketOption())
   .addOption(channelOption('for this channel (default: for a channel that is new to the counter)'))
-  .addHelpText(
-    'after',
-    exampleHelp('verbatim server counter show --home .verbatim/counter1 --channel verbatim'),
-  )
   .action(async ({ home, socket, channel = newChannel }) => {
     printMember(
       socket === undefined
@@ -101,17 +101,14 @@ const show = new Command('show')
     );
   });
 
-const renew = new Command('renew')
-  .description('give one channel a new instance; the orderer votes again when a config lists it')
+const renew = defineCommand(
+  'renew',
+  'give one channel a new instance; the orderer votes again when a config lists it',
+  'verbatim server counter renew --socket .verbatim/counter1/socket --channel verbatim',
+)
   .addOption(homeOption())
   .addOption(socketOption())
   .addOption(channelOption('the channel').makeOptionMandatory())
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim server counter renew --socket .verbatim/counter1/socket --channel verbatim',
-    ),
-  )
   .action(async ({ home, socket, channel }) => {
     const call = { kind: 'renew' } as const;
     printMember(
@@ -129,8 +126,11 @@ const seedOutcomes = {
   kept: 'keeps its folder.',
 } as const;
 
-const seed = new Command('seed')
-  .description('create a counter in an empty volume; an existing one is kept')
+const seed = defineCommand(
+  'seed',
+  'create a counter in an empty volume; an existing one is kept',
+  'verbatim server counter seed --home /data/counter --key /admin/counter2/key.pem --entry /admin/counter2/entry --records /admin/records',
+)
   .addOption(homeOption().makeOptionMandatory())
   .option('--key <file>', 'the key.pem of a counter that has never run (default: a new key)')
   .requiredOption(
@@ -140,12 +140,6 @@ const seed = new Command('seed')
   .option(
     '--records <place>',
     'with --key, where it is recorded that the counter has had a folder: a folder on another volume, or "kubernetes"',
-  )
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim server counter seed --home /data/counter --key /admin/counter2/key.pem --entry /admin/counter2/entry --records /admin/records',
-    ),
   )
   .action(async ({ home, key, entry, records }) => {
     const kind = await explaining('configuration', () =>
@@ -163,8 +157,7 @@ const seed = new Command('seed')
   });
 
 export const commands = [
-  new Command('counter')
-    .description('the trusted counter of an orderer, for the fault model hybrid')
+  defineCommand('counter', 'the trusted counter of an orderer, for the fault model hybrid')
     .addCommand(create)
     .addCommand(run)
     .addCommand(show)

@@ -1,6 +1,6 @@
 /** `verbatim fabric orderer …`: changes the orderers of a channel while they run. */
 import { readFileSync } from 'node:fs';
-import { Argument, Command, Option } from 'commander';
+import { Argument, Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { faultModelNames } from '../../ledger/fault-model.ts';
@@ -42,9 +42,10 @@ import { faultModelIn, requireMember } from '../machine/network-file.ts';
 import { withLock } from '../machine/processes.ts';
 import { withImpliedSettings } from '../network/versions.ts';
 import {
+  type CommandTexts,
   countersOption,
+  defineCommand,
   describeFaultModel,
-  exampleHelp,
   type FlagsOf,
   parseBoolean,
   parseCounterOption,
@@ -55,8 +56,8 @@ import {
 type ChannelFlags = FlagsOf<typeof changeCommand>;
 
 /** A command for a network made here or, with `--admin`, for any channel. */
-function changeCommand(name: string) {
-  return new Command(name)
+function changeCommand(...texts: CommandTexts) {
+  return defineCommand(...texts)
     .option(
       '--admin <MSPID=FOLDER...>',
       'for a channel made by other tools: MSP folders of the administrators who sign',
@@ -172,19 +173,16 @@ function readConsenter(
   return { ...parseAddress(address), ...readCertificates(folder, id), counter };
 }
 
-const add = changeCommand('add')
-  .description('add an orderer to the channel')
+const add = changeCommand(
+  'add',
+  'add an orderer to the channel',
+  'verbatim fabric orderer add',
+  'verbatim fabric orderer add 10.0.0.5:7050 --certificates OrdererMSP=orderer5 \\',
+  '  --admin OrdererMSP=admin/msp --channel trade --orderer 10.0.0.1:7050 --tls-root tlsca.pem',
+)
   .argument('[address]', 'of the new orderer, if it runs on another machine')
   .option(...certificatesOption)
   .option(...counterOption)
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim fabric orderer add',
-      'verbatim fabric orderer add 10.0.0.5:7050 --certificates OrdererMSP=orderer5 \\',
-      '  --admin OrdererMSP=admin/msp --channel trade --orderer 10.0.0.1:7050 --tls-root tlsca.pem',
-    ),
-  )
   .action((address, flags) =>
     runChange(flags, {
       local: async (network) => `Orderer ${await addOrderer(network, address)} was added.`,
@@ -192,10 +190,12 @@ const add = changeCommand('add')
     }),
   );
 
-const remove = changeCommand('remove')
-  .description('remove an orderer from the channel')
+const remove = changeCommand(
+  'remove',
+  'remove an orderer from the channel',
+  'verbatim fabric orderer remove 2',
+)
   .argument('<orderer>', 'its number in the channel config', parseOrdererId)
-  .addHelpText('after', exampleHelp('verbatim fabric orderer remove 2'))
   .action((id, flags) =>
     runChange(flags, {
       local: async (network) => {
@@ -206,13 +206,15 @@ const remove = changeCommand('remove')
     }),
   );
 
-const replace = changeCommand('replace')
-  .description('replace a broken or lost orderer, or its certificates')
+const replace = changeCommand(
+  'replace',
+  'replace a broken or lost orderer, or its certificates',
+  'verbatim fabric orderer replace 2',
+)
   .argument('<orderer>', 'its number in the channel config', parseOrdererId)
   .argument('[address]', 'of the new orderer, for a channel made by other tools')
   .option(...certificatesOption)
   .option(...counterOption)
-  .addHelpText('after', exampleHelp('verbatim fabric orderer replace 2'))
   .action((id, address, flags) =>
     runChange(flags, {
       local: async (network) => {
@@ -226,14 +228,16 @@ const replace = changeCommand('replace')
 
 /** The command `name`, which switches a setting. `title`: the name of the setting in messages. */
 const switchCommand = (name: string, setting: Switch, title: string) =>
-  changeCommand(name)
-    .description(`switch the ${title} of the channel on or off`)
+  changeCommand(
+    name,
+    `switch the ${title} of the channel on or off`,
+    `verbatim fabric orderer ${name} true`,
+  )
     .argument(
       '<true|false>',
       'true needs all orderers running, in a version that knows it',
       parseBoolean,
     )
-    .addHelpText('after', exampleHelp(`verbatim fabric orderer ${name} true`))
     .action((isOn, flags) =>
       runChange(flags, {
         local: async (network) => {
@@ -244,8 +248,14 @@ const switchCommand = (name: string, setting: Switch, title: string) =>
       }),
     );
 
-const faultModel = changeCommand('fault-model')
-  .description('change the fault model of the channel, after checking that it can go on')
+const faultModel = changeCommand(
+  'fault-model',
+  'change the fault model of the channel, after checking that it can go on',
+  'verbatim fabric orderer fault-model hybrid',
+  'verbatim fabric orderer fault-model hybrid --channel trade',
+  'verbatim fabric orderer fault-model crash \\',
+  '  --admin OrdererMSP=admin/msp --channel trade --orderer 10.0.0.1:7050 --tls-root tlsca.pem',
+)
   .addArgument(
     new Argument('<name>', 'docs/fault-models.md helps to choose').choices(faultModelNames),
   )
@@ -254,15 +264,6 @@ const faultModel = changeCommand('fault-model')
   .option('--ca-file <file>', 'the CA of these ports, as for osnadmin')
   .option('--client-cert <file>', 'the TLS certificate of an administrator')
   .option('--client-key <file>', 'its private key')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim fabric orderer fault-model hybrid',
-      'verbatim fabric orderer fault-model hybrid --channel trade',
-      'verbatim fabric orderer fault-model crash \\',
-      '  --admin OrdererMSP=admin/msp --channel trade --orderer 10.0.0.1:7050 --tls-root tlsca.pem',
-    ),
-  )
   .action((name, flags) =>
     runChange(flags, {
       localFlags: ['channel', 'counter'],
@@ -284,8 +285,10 @@ const faultModel = changeCommand('fault-model')
     }),
   );
 
-export const orderer = new Command('orderer')
-  .description('add, remove and replace orderers of a running channel')
+export const orderer = defineCommand(
+  'orderer',
+  'add, remove and replace orderers of a running channel',
+)
   .addCommand(add)
   .addCommand(remove)
   .addCommand(replace)

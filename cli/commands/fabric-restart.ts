@@ -1,6 +1,5 @@
 /** `verbatim fabric network restart`: continues channels whose orderers were restored or moved. */
 import { join } from 'node:path';
-import { Command } from 'commander';
 import { Failure, throwFailures } from '../../base/failure.ts';
 import { provideRestartCounters, recordRestartCounters } from '../fabric/counters.ts';
 import {
@@ -27,7 +26,7 @@ import { withLock } from '../machine/processes.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { acceptLossOption, toAcceptedLosses } from '../restart/risks.ts';
-import { countersOption, exampleHelp, type FlagsOf } from '../terminal/output.ts';
+import { countersOption, defineCommand, type FlagsOf } from '../terminal/output.ts';
 import { askYesOrNo } from '../terminal/question.ts';
 
 type Flags = FlagsOf<typeof command>;
@@ -39,10 +38,12 @@ type Access = Pick<
   readonly provideCounters?: (channel: string) => Promise<RestartOptions['counters']>;
 };
 
-const command = new Command('restart')
-  .description(
-    'make a chain restart after the orderers were restored or moved; says first what that risks',
-  )
+const command = defineCommand(
+  'restart',
+  'make a chain restart after the orderers were restored or moved; says first what that risks',
+  'verbatim fabric network restart',
+  'verbatim fabric network restart --orderer o1:7053 o2:7053 o3:7053 --ca-file ca.crt --client-cert admin.crt --client-key admin.key --peer peer0:7051 --reader Org1MSP=user/msp',
+)
   .option('--channel <name>', 'only this channel (default: all that stand still)')
   .option('--without <numbers...>', 'orderers of this network that cannot take part')
   .option('--orderer <host:port...>', 'for a network made by other tools: the admin ports')
@@ -69,14 +70,7 @@ const command = new Command('restart')
   )
   .addOption(acceptLossOption())
   .option('--dry-run', 'only say what would be done')
-  .option('--yes', 'accept the risks without a question; needed where there is no terminal')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim fabric network restart',
-      'verbatim fabric network restart --orderer o1:7053 o2:7053 o3:7053 --ca-file ca.crt --client-cert admin.crt --client-key admin.key --peer peer0:7051 --reader Org1MSP=user/msp',
-    ),
-  );
+  .option('--yes', 'accept the risks without a question; needed where there is no terminal');
 
 export const restart = command.action((flags) =>
   withLock(`change ${fabricHome()}`, () =>

@@ -1,5 +1,5 @@
 /** `verbatim fabric …`: orderers for the peers and clients of Hyperledger Fabric. */
-import { Command, Option } from 'commander';
+import { Option } from 'commander';
 import { Failure, throwFailures } from '../../base/failure.ts';
 import { counterAdvice } from '../fabric/counters.ts';
 import { changeOwnSettings, createFabricNetwork } from '../fabric/create-network.ts';
@@ -37,8 +37,9 @@ import { networkBasePort, type Provider } from '../network/home.ts';
 import { describeFabricStatus } from '../status/fabric-report.ts';
 import { otherTerminalLines } from '../terminal/other-terminal.ts';
 import {
+  type CommandTexts,
+  defineCommand,
   describeFaultModel,
-  exampleHelp,
   type FlagsOf,
   fastPathOption,
   faultModelOption,
@@ -73,8 +74,8 @@ function networkOptions(
 }
 
 /** A command with the options of a new network. */
-function creatingCommand(name: string) {
-  return new Command(name)
+function creatingCommand(...texts: CommandTexts) {
+  return defineCommand(...texts)
     .option('--channel <name>', 'name of the channel (default: "mychannel")')
     .option(
       '--org <organisations...>',
@@ -101,16 +102,13 @@ function creatingCommand(name: string) {
     );
 }
 
-const init = creatingCommand('init')
-  .description('create a network: certificates, config block and a folder for each orderer')
+const init = creatingCommand(
+  'init',
+  'create a network: certificates, config block and a folder for each orderer',
+  'verbatim fabric network init --org BankMSP=/etc/bank/msp --peers 2.5',
+  'verbatim fabric network init --hosts 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4',
+)
   .addOption(fastPathOption())
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim fabric network init --org BankMSP=/etc/bank/msp --peers 2.5',
-      'verbatim fabric network init --hosts 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4',
-    ),
-  )
   .action(async ({ fastPath, ...flags }) => {
     const network = await create(fabricHome(), networkOptions(flags), fastPath);
     console.log(
@@ -120,36 +118,32 @@ const init = creatingCommand('init')
     );
   });
 
-const up = creatingCommand('up')
-  .description('start the orderers in the background; creates the network if there is none')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim fabric network',
-      'verbatim fabric network --org Org1 Org2 --channel trade',
-      'verbatim fabric network --provider shm',
-      'verbatim fabric network --orderers 5 --fault-model crash',
-    ),
-  )
-  .action(async (flags) => {
-    const home = fabricHome();
-    const existing = findFabricNetwork(home);
-    const options = networkOptions(flags, existing);
-    if (existing) requireSameNetwork(existing, options);
-    if (existing && options.provider) await changeProvider(existing, options.provider);
-    const network = existing ?? (await create(home, options));
-    if (!existing && network.hosts) return console.log(hostsMessage(network));
-    const { failures } = await superviseFabric(network).start();
-    if (superviseFabric(network).hasQuorum(network.orderers, failures))
-      console.log(
-        readyMessage(
-          network,
-          network.orderers.filter((id) => !failures.has(id)),
-        ),
-      );
-    else console.error(`Channel "${network.channel}" has no quorum of ready orderers.`);
-    throwFailures(failures.values());
-  });
+const up = creatingCommand(
+  'up',
+  'start the orderers in the background; creates the network if there is none',
+  'verbatim fabric network',
+  'verbatim fabric network --org Org1 Org2 --channel trade',
+  'verbatim fabric network --provider shm',
+  'verbatim fabric network --orderers 5 --fault-model crash',
+).action(async (flags) => {
+  const home = fabricHome();
+  const existing = findFabricNetwork(home);
+  const options = networkOptions(flags, existing);
+  if (existing) requireSameNetwork(existing, options);
+  if (existing && options.provider) await changeProvider(existing, options.provider);
+  const network = existing ?? (await create(home, options));
+  if (!existing && network.hosts) return console.log(hostsMessage(network));
+  const { failures } = await superviseFabric(network).start();
+  if (superviseFabric(network).hasQuorum(network.orderers, failures))
+    console.log(
+      readyMessage(
+        network,
+        network.orderers.filter((id) => !failures.has(id)),
+      ),
+    );
+  else console.error(`Channel "${network.channel}" has no quorum of ready orderers.`);
+  throwFailures(failures.values());
+});
 
 async function changeProvider(network: FabricNetwork, provider: Provider): Promise<void> {
   const { provider: current = 'tcp', hosts, orderers } = network;
@@ -261,27 +255,29 @@ const access = accessCommands({
   },
 });
 
-const env = new Command('env')
-  .description("print the variables with which Fabric's program `peer` uses the network")
+const env = defineCommand(
+  'env',
+  "print the variables with which Fabric's program `peer` uses the network",
+  'eval "$(verbatim fabric network env Org1)"',
+)
   .argument('<organisation>', 'such as Org1')
   .option(
     '--peer',
     'as the peer of the organisation, for `peer node start`; default: as its administrator',
   )
-  .addHelpText('after', exampleHelp('eval "$(verbatim fabric network env Org1)"'))
   .action((name, { peer }) => {
     const network = openFabricNetwork();
     const organisation = findOrganisation(network, name);
     printData(`${exportLines(peerEnvironment(network, organisation, peer ? 'peer' : 'admin'))}\n`);
   });
 
-const network = new Command('network')
-  .description('create and run a network of orderers for Fabric on this machine')
-  .addCommand(up, { isDefault: true });
+const network = defineCommand(
+  'network',
+  'create and run a network of orderers for Fabric on this machine',
+).addCommand(up, { isDefault: true });
 for (const command of [init, ...processes, ...access, env, restart]) network.addCommand(command);
 
-const fabric = new Command('fabric')
-  .description('orderers for the peers and clients of Hyperledger Fabric')
+const fabric = defineCommand('fabric', 'orderers for the peers and clients of Hyperledger Fabric')
   .addCommand(network)
   .addCommand(orderer);
 

@@ -1,6 +1,5 @@
 /** `verbatim host`: the end of the commands with `--ssh` on the other machine. */
 import { isatty } from 'node:tty';
-import { Command } from 'commander';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { withLock } from '../machine/processes.ts';
@@ -8,7 +7,7 @@ import { unitHome } from '../machine/unit.ts';
 import { serve } from '../ssh/host.ts';
 import { formatAnswer, type Message } from '../ssh/requests.ts';
 import { fileFailure } from '../terminal/file-errors.ts';
-import { exampleHelp } from '../terminal/output.ts';
+import { defineCommand } from '../terminal/output.ts';
 
 /** Block 0 and the list of clients are its largest parts. */
 const requestBytesMax = 64 << 20;
@@ -28,16 +27,17 @@ async function readMessage(): Promise<Message> {
   throw new Failure('failed', 'Standard input has no request. Commands with --ssh run this one.');
 }
 
-const host = new Command('host')
-  .description("serve a command with --ssh on an orderer's machine; that command runs it")
-  .addHelpText('after', exampleHelp('verbatim host < request.json'))
-  .action(async () => {
-    const message = await readMessage();
-    // The request of an interrupted command may still be running.
-    const answer = await withLock(`host ${unitHome}`, () => serve(message)).catch((error) => ({
-      error: (fileFailure(error) as Error).message,
-    }));
-    console.log(formatAnswer(answer ?? {}));
-  });
+const host = defineCommand(
+  'host',
+  "serve a command with --ssh on an orderer's machine; that command runs it",
+  'verbatim host < request.json',
+).action(async () => {
+  const message = await readMessage();
+  // The request of an interrupted command may still be running.
+  const answer = await withLock(`host ${unitHome}`, () => serve(message)).catch((error) => ({
+    error: (fileFailure(error) as Error).message,
+  }));
+  console.log(formatAnswer(answer ?? {}));
+});
 
 export const commands = [host];

@@ -24,10 +24,10 @@ function parseGigabytes(text: string): number {
   );
 }
 
-export const limitCommand = changeCommand('limit')
-  .description(
-    'limit what each orderer stores, by deleting its oldest blocks; the orderers keep running',
-  )
+export const limitCommand = changeCommand(
+  'limit',
+  'limit what each orderer stores, by deleting its oldest blocks; the orderers keep running',
+)
   .argument('<gigabytes>', 'for all channels of an orderer together', parseGigabytes)
   .option('--yes', 'do not ask on a terminal before pruning is allowed')
   .addHelpText(

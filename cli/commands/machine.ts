@@ -1,5 +1,5 @@
 /** `verbatim consortium card`, `join`, `rekey`, `move` and `stop`: the orderer on the server of one party. */
-import { Command, Option } from 'commander';
+import { Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { describeKey } from '../../ledger/consortium/describe-change.ts';
 import { addressesAt, holdsKeyOf, provideCard, requireServerHome } from '../consortium/install.ts';
@@ -13,7 +13,12 @@ import { listOrdererFolders } from '../machine/orderer-folder.ts';
 import { withLock } from '../machine/processes.ts';
 import { formatCard, readPublicKeyFile } from '../network/card-file.ts';
 import { serverHome } from '../network/home.ts';
-import { exampleHelp, integerParser, parseCounterOption } from '../terminal/output.ts';
+import {
+  defineCommand,
+  exampleHelp,
+  integerParser,
+  parseCounterOption,
+} from '../terminal/output.ts';
 import { anchorOption } from './proposals.ts';
 
 const hostOption = [
@@ -39,8 +44,11 @@ function onServer(work: (home: string) => Promise<string>): Promise<void> {
   return withLock(`change ${home}`, async () => console.log((await work(home)).trimEnd()));
 }
 
-const card = new Command('card')
-  .description("make the key of this machine's orderer, and print its public card")
+const card = defineCommand(
+  'card',
+  "make the key of this machine's orderer, and print its public card",
+  'verbatim consortium card alpha --member member.pub --host a.example > alpha.card',
+)
   .argument('<name>', 'name of the member: lowercase letters, digits and hyphens')
   .requiredOption(...hostOption)
   .option('--member <file>', "the member's public key; without it, the orderer is an owner's")
@@ -53,10 +61,6 @@ const card = new Command('card')
     parseCounterOption,
   )
   .option('--new-orderer', 'make a new key, for an orderer that replaces the one installed here')
-  .addHelpText(
-    'after',
-    exampleHelp('verbatim consortium card alpha --member member.pub --host a.example > alpha.card'),
-  )
   .action((name, { host, member, counter, newOrderer = false, ...ports }) =>
     onServer(async (home) => {
       const addresses = addressesAt(host, ports);
@@ -79,16 +83,16 @@ const card = new Command('card')
     }),
   );
 
-const join = new Command('join')
-  .description(
-    "start this machine's orderer; with an approved proposal, install it first, and put the proposal in force",
-  )
+const join = defineCommand(
+  'join',
+  "start this machine's orderer; with an approved proposal, install it first, and put the proposal in force",
+  'verbatim consortium join p --service',
+)
   .argument('[files...]', 'copies of the approved proposal (default: start the installed orderer)')
   .option(...serviceOption)
   .addOption(new Option('--no-start', 'only write its files').conflicts('service'))
   .addOption(anchorOption())
   .option('--yes', "join an owner's network without asking")
-  .addHelpText('after', exampleHelp('verbatim consortium join p --service'))
   .action((files, flags) =>
     onServer((home) =>
       joinNetwork(home, files.length > 0 ? readProposal(files) : undefined, flags),
@@ -142,18 +146,17 @@ const move = changingCommand('move')
   )
   .action((name, flags) => changeOwnPart({ ...flags, name }));
 
-const stop = new Command('stop')
-  .description(
-    "stop this machine's orderer until the next `verbatim consortium join`; its chain is kept",
-  )
-  .addHelpText('after', exampleHelp('verbatim consortium stop'))
-  .action(() =>
-    onServer(async (home) => {
-      const [folder] = listOrdererFolders(home);
-      if (folder === undefined) throw new Failure('failed', `There is no orderer in ${home}.`);
-      await stopOrderer(folder);
-      return `The orderer in ${folder} is stopped.`;
-    }),
-  );
+const stop = defineCommand(
+  'stop',
+  "stop this machine's orderer until the next `verbatim consortium join`; its chain is kept",
+  'verbatim consortium stop',
+).action(() =>
+  onServer(async (home) => {
+    const [folder] = listOrdererFolders(home);
+    if (folder === undefined) throw new Failure('failed', `There is no orderer in ${home}.`);
+    await stopOrderer(folder);
+    return `The orderer in ${folder} is stopped.`;
+  }),
+);
 
 export const commands = [card, join, rekey, move, stop];

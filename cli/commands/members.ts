@@ -18,8 +18,8 @@ import { acceptLossOption, collectOrderers, toAcceptedLosses } from '../restart/
 import { joinBySsh, rekeyBySsh, removeBySsh, restartBySsh } from '../ssh/changes.ts';
 import { attachMachines } from '../ssh/machines.ts';
 import {
+  type CommandTexts,
   countersOption,
-  exampleHelp,
   type FlagsOf,
   parseCounterOption,
 } from '../terminal/output.ts';
@@ -60,8 +60,8 @@ const machineOf = ({ home }: Administration, id: number): string | undefined =>
   findNetwork(home)?.ssh?.[id];
 
 /** A command with the options for a new orderer on another machine. */
-function joiningCommand(name: string) {
-  return changeCommand(name)
+function joiningCommand(...texts: CommandTexts) {
+  return changeCommand(...texts)
     .addOption(
       new Option(
         '--ssh <machine>',
@@ -82,21 +82,25 @@ function joiningCommand(name: string) {
     );
 }
 
-const add = joiningCommand('add')
-  .description('create another orderer, add it to all channels, and start it')
-  .addHelpText('after', exampleHelp('verbatim network add', 'verbatim network add --ssh root@h5'))
-  .action((flags) =>
-    runSurveyed(flags, [], (survey) =>
-      flags.ssh === undefined
-        ? joinOrderer(survey, flags)
-        : joinBySsh(survey, flags.ssh, { kind: 'add' }, flags),
-    ),
-  );
+const add = joiningCommand(
+  'add',
+  'create another orderer, add it to all channels, and start it',
+  'verbatim network add',
+  'verbatim network add --ssh root@h5',
+).action((flags) =>
+  runSurveyed(flags, [], (survey) =>
+    flags.ssh === undefined
+      ? joinOrderer(survey, flags)
+      : joinBySsh(survey, flags.ssh, { kind: 'add' }, flags),
+  ),
+);
 
-const remove = changeCommand('remove')
-  .description('remove an orderer from all channels, and stop it; its folder is kept')
+const remove = changeCommand(
+  'remove',
+  'remove an orderer from all channels, and stop it; its folder is kept',
+  'verbatim network remove 2',
+)
   .argument(...ordererArgument)
-  .addHelpText('after', exampleHelp('verbatim network remove 2'))
   .action((id, flags) =>
     runRepeatably(networkHome(), `network remove ${id}`, (wasInterrupted, begin) =>
       // An interrupted command may have taken the orderer out of network.json, and left it running.
@@ -107,8 +111,12 @@ const remove = changeCommand('remove')
     ),
   );
 
-const replace = joiningCommand('replace')
-  .description('replace a broken or lost orderer by a new one with a new key')
+const replace = joiningCommand(
+  'replace',
+  'replace a broken or lost orderer by a new one with a new key',
+  'verbatim network replace 2',
+  'verbatim network replace 2 --ssh root@h6',
+)
   .addOption(
     new Option(
       '--card <file>',
@@ -116,10 +124,6 @@ const replace = joiningCommand('replace')
     ).conflicts(['ssh', 'api', 'transport', 'fallback', 'counter', 'settings']),
   )
   .argument(...ordererArgument)
-  .addHelpText(
-    'after',
-    exampleHelp('verbatim network replace 2', 'verbatim network replace 2 --ssh root@h6'),
-  )
   .action((id, flags) =>
     runChange(flags, [id], async (orderers) => {
       const survey = await surveyNetwork(orderers);
@@ -132,10 +136,12 @@ const replace = joiningCommand('replace')
     }),
   );
 
-const move = joiningCommand('move')
-  .description('move an orderer to another machine, where it gets a new key and copies the chain')
+const move = joiningCommand(
+  'move',
+  'move an orderer to another machine, where it gets a new key and copies the chain',
+  'verbatim network move 2 --ssh root@h6',
+)
   .argument(...ordererArgument)
-  .addHelpText('after', exampleHelp('verbatim network move 2 --ssh root@h6'))
   .action((id, flags) => {
     const { ssh } = flags;
     if (ssh === undefined) throw new Failure('usage', 'Name the new machine with --ssh.');
@@ -144,23 +150,21 @@ const move = joiningCommand('move')
     );
   });
 
-const attach = changeCommand('attach')
-  .description(
-    'run orderers that were restored or installed by hand as services, and reach them by ssh from now on',
-  )
+const attach = changeCommand(
+  'attach',
+  'run orderers that were restored or installed by hand as services, and reach them by ssh from now on',
+  'verbatim network attach --ssh root@h1 root@h2',
+)
   .requiredOption('--ssh <machines...>', 'the machines of these orderers')
-  .addHelpText('after', exampleHelp('verbatim network attach --ssh root@h1 root@h2'))
   .action((flags) => runChange(flags, [], (orderers) => attachMachines(orderers, flags.ssh)));
 
-const rekey = changeCommand('rekey')
-  .description('change the key of an orderer')
+const rekey = changeCommand('rekey', 'change the key of an orderer', 'verbatim network rekey 2')
   .argument(...ordererArgument)
   .option('--public-key <file>', 'for an orderer on another machine: its new public key')
   .option(
     '--without-proof',
     'list the key even if the orderer does not respond, and so cannot prove that it has it',
   )
-  .addHelpText('after', exampleHelp('verbatim network rekey 2'))
   .action((id, flags) =>
     runSurveyed(flags, [id], (survey) => {
       const machine = flags.publicKey === undefined && machineOf(survey, id);
@@ -170,10 +174,12 @@ const rekey = changeCommand('rekey')
     }),
   );
 
-const restart = changeCommand('restart')
-  .description(
-    'make a chain restart: continue after the newest block, when too many orderers are lost or have lost their votes',
-  )
+const restart = changeCommand(
+  'restart',
+  'make a chain restart: continue after the newest block, when too many orderers are lost or have lost their votes',
+  'verbatim network restart',
+  'verbatim network restart --replace 3 4',
+)
   .option(
     '--replace <orderers...>',
     'the orderers that are lost for good; new ones take their places',
@@ -192,10 +198,6 @@ const restart = changeCommand('restart')
   .option(
     '--dry-run',
     'start the orderers, and only say after which block it would continue, and what that risks',
-  )
-  .addHelpText(
-    'after',
-    exampleHelp('verbatim network restart', 'verbatim network restart --replace 3 4'),
   )
   .action(({ replace, dryRun, acceptLoss, ...flags }) => {
     const lost = [...new Set(replace)];

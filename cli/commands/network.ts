@@ -1,7 +1,7 @@
 /** `verbatim network …`: creates and runs a local network, for evaluation and development. */
 
 import { existsSync } from 'node:fs';
-import { Command, Option } from 'commander';
+import { Option } from 'commander';
 import { Failure, throwFailures } from '../../base/failure.ts';
 import { fetchMembers } from '../channel/administration.ts';
 import { fetchInstallations } from '../client/installations.ts';
@@ -33,9 +33,10 @@ import { copySharedFiles } from '../ssh/machines.ts';
 import { fetchNetworkStatus } from '../status/orderer-states.ts';
 import { describeSilence, describeStatus } from '../status/report.ts';
 import {
+  type CommandTexts,
+  defineCommand,
   describeFaultModel,
   durabilityOption,
-  exampleHelp,
   fastPathOption,
   faultModelOption,
   integerParser,
@@ -81,8 +82,8 @@ function requireSameNetwork(
 }
 
 /** A command that creates the network, or does so if there is none. */
-function creatingCommand(name: string) {
-  return new Command(name)
+function creatingCommand(...texts: CommandTexts) {
+  return defineCommand(...texts)
     .option(
       '--orderers <n>',
       'number of orderers of a new network; 1 for development (default: 4, or 3 for hybrid and crash)',
@@ -92,8 +93,13 @@ function creatingCommand(name: string) {
     .addOption(providerOption());
 }
 
-const init = creatingCommand('init')
-  .description('create a network: keys, block 0 and a folder for each orderer')
+const init = creatingCommand(
+  'init',
+  'create a network: keys, block 0 and a folder for each orderer',
+  'verbatim network init --orderers 7 --writers anyone',
+  'verbatim network init --orderers 5 --fault-model crash',
+  'verbatim network init --ssh root@h1 root@h2 root@h3 root@h4',
+)
   .option('--channel <name>', 'name of the channel', defaults.channel)
   .addOption(writersOption())
   .option(
@@ -122,14 +128,6 @@ const init = creatingCommand('init')
   )
   .addOption(durabilityOption())
   .addOption(fastPathOption())
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim network init --orderers 7 --writers anyone',
-      'verbatim network init --orderers 5 --fault-model crash',
-      'verbatim network init --ssh root@h1 root@h2 root@h3 root@h4',
-    ),
-  )
   .action(async ({ cards, ...flags }) => {
     const counts = [flags.ssh, flags.hosts, flags.fallback].flatMap((list) => list?.length ?? []);
     if (counts.some((count) => count !== (flags.orderers ?? counts[0])))
@@ -208,22 +206,20 @@ function requireValidHosts(
   if (provider === 'verbs') warnOfSharedFallback(hosts.filter((host) => fallback.includes(host)));
 }
 
-const start = creatingCommand('start')
-  .description(
-    'run all orderers in the foreground until Ctrl-C; creates the network if there is none',
-  )
-  .addHelpText('after', exampleHelp('npm start', 'verbatim network start --provider tcp'))
-  .action((flags) => runNetwork(networkHome(), networkOptions(flags, findNetwork())));
+const start = creatingCommand(
+  'start',
+  'run all orderers in the foreground until Ctrl-C; creates the network if there is none',
+  'npm start',
+  'verbatim network start --provider tcp',
+).action((flags) => runNetwork(networkHome(), networkOptions(flags, findNetwork())));
 
-const up = creatingCommand('up')
-  .description(
-    'start all orderers and counters that are not running, in the background; creates the network if there is none',
-  )
+const up = creatingCommand(
+  'up',
+  'start all orderers and counters that are not running, in the background; creates the network if there is none',
+  'verbatim network up',
+  'verbatim network up --orderers 3 --fault-model hybrid',
+)
   .option('--here', 'start a network on this machine that version 0.1.0 created, as for several')
-  .addHelpText(
-    'after',
-    exampleHelp('verbatim network up', 'verbatim network up --orderers 3 --fault-model hybrid'),
-  )
   .action(async ({ here, ...flags }) => {
     const options = networkOptions(flags, findNetwork());
     if (here) await assignToThisMachine(openNetwork());
@@ -311,7 +307,8 @@ const access = accessCommands({
   },
 });
 
-const network = new Command('network').description(
+const network = defineCommand(
+  'network',
   'create, run and change a network that has one owner, on this machine or by ssh',
 );
 const processes = processCommands({

@@ -1,7 +1,7 @@
 /** `verbatim server start | seed | probe`: run one orderer, and prepare and check that of a container. */
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { Command, Option } from 'commander';
+import { Option } from 'commander';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { listeningOf, requireFitMachine } from '../machine/addresses.ts';
@@ -12,7 +12,7 @@ import { unitOrdererOf } from '../machine/unit.ts';
 import { formatCard } from '../network/card-file.ts';
 import { findNetwork, networkFile } from '../network/home.ts';
 import { ordererProgram } from '../network/orderers.ts';
-import { exampleHelp } from '../terminal/output.ts';
+import { defineCommand } from '../terminal/output.ts';
 import { type SeedResult, seedCard, seedOrderer } from '../volume/seed.ts';
 import { recordsAt } from '../volume/seed-records.ts';
 
@@ -22,15 +22,14 @@ const isModel = (folder: string): boolean =>
   !['key.pem', 'ledger'].some((name) => existsSync(join(folder, name))) &&
   findNetwork(dirname(folder))?.hosts !== undefined;
 
-const start = new Command('start')
-  .description('run one orderer in the foreground')
+const start = defineCommand(
+  'start',
+  'run one orderer in the foreground',
+  'verbatim server start --home .verbatim/orderer1 --logLevel=debug',
+)
   .requiredOption('--home <folder>', 'folder of the orderer, with its orderer.json')
   .argument('[settings...]', 'such as --api.listen=127.0.0.1:8001; override orderer.json')
   .allowUnknownOption()
-  .addHelpText(
-    'after',
-    exampleHelp('verbatim server start --home .verbatim/orderer1 --logLevel=debug'),
-  )
   .action(async (settings, { home }) => {
     if (existsSync(networkFile(home))) {
       throw new Failure(
@@ -70,8 +69,11 @@ const outcomes: Readonly<Record<SeedResult['kind'], string>> = {
   kept: 'keeps its folder.',
 };
 
-const seed = new Command('seed')
-  .description('create the folder of an orderer in an empty volume; an existing one is kept')
+const seed = defineCommand(
+  'seed',
+  'create the folder of an orderer in an empty volume; an existing one is kept',
+  'VERBATIM_ID=2 verbatim server seed --home /data/orderer --settings /etc/verbatim/orderer.json --records /admin/records --key /admin/orderer2/key.pem',
+)
   .addOption(homeOption())
   .requiredOption('--settings <file>', 'its orderer.json; the folder gets a link to it')
   .option(
@@ -89,12 +91,6 @@ const seed = new Command('seed')
     '--counter-entry <file>',
     'for the card: the file of `verbatim server counter seed --entry`',
   )
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'VERBATIM_ID=2 verbatim server seed --home /data/orderer --settings /etc/verbatim/orderer.json --records /admin/records --key /admin/orderer2/key.pem',
-    ),
-  )
   .action(async ({ home, settings, records, key, card, counterEntry }) => {
     const volume = { home: resolve(home), settings: resolve(settings), environment: process.env };
     if (card)
@@ -108,11 +104,13 @@ const seed = new Command('seed')
     console.log(`Orderer ${id} ${outcomes[kind]}`);
   });
 
-const probeCommand = new Command('probe')
-  .description('exit with 0 if the orderer of a folder on this machine is ready')
+const probeCommand = defineCommand(
+  'probe',
+  'exit with 0 if the orderer of a folder on this machine is ready',
+  'verbatim server probe --home /var/lib/verbatim/orderer2',
+)
   .addOption(homeOption())
   .option('--live', 'exit with 0 if it responds, even if it is not ready')
-  .addHelpText('after', exampleHelp('verbatim server probe --home /var/lib/verbatim/orderer2'))
   .action(async ({ home, live = false }) => {
     const { id, api, tls } = readFolderConfig(resolve(home));
     const options = { live, hasTls: tls.certificateFile !== undefined };

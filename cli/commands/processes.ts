@@ -2,14 +2,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { Command } from 'commander';
 import { exitCodes, Failure } from '../../base/failure.ts';
 import { logFileIn, pidFileIn } from '../machine/launch.ts';
 import { idsUpTo, orderersMax, requireMember } from '../machine/network-file.ts';
 import { signalProcess } from '../machine/processes.ts';
 import { describeProviders, isReady, type OrdererState } from '../supervisor/orderer-state.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
-import { exampleHelp, printJson, printTable } from '../terminal/output.ts';
+import { defineCommand, printJson, printTable } from '../terminal/output.ts';
 
 export type NetworkKind = {
   /** The command that these belong to, such as `verbatim network`. */
@@ -58,21 +57,24 @@ export function processCommands(kind: NetworkKind) {
     if (messages.length > 0) throw new Failure('failed', messages.join('\n'));
   }
 
-  const down = new Command('down')
-    .description('stop all orderers and counters; the chain is kept')
-    .addHelpText('after', exampleHelp(`${command} down`))
-    .action(async () => {
-      const supervisor = openLocal('down');
-      const killed = await supervisor.stop();
-      requireNoOtherProcess(supervisor, idsUpTo(orderersMax));
-      const note = killed.length > 0 ? ` Killed after a timeout: ${killed.join(', ')}.` : '';
-      console.log(`All orderers are stopped.${note}`);
-    });
+  const down = defineCommand(
+    'down',
+    'stop all orderers and counters; the chain is kept',
+    `${command} down`,
+  ).action(async () => {
+    const supervisor = openLocal('down');
+    const killed = await supervisor.stop();
+    requireNoOtherProcess(supervisor, idsUpTo(orderersMax));
+    const note = killed.length > 0 ? ` Killed after a timeout: ${killed.join(', ')}.` : '';
+    console.log(`All orderers are stopped.${note}`);
+  });
 
-  const status = new Command('status')
-    .description('show which orderers are running and ready, and why not')
+  const status = defineCommand(
+    'status',
+    'show which orderers are running and ready, and why not',
+    `${command} status`,
+  )
     .option('--json', 'print JSON')
-    .addHelpText('after', exampleHelp(`${command} status`))
     .action(async ({ json }) => {
       const states = await kind.fetchRows();
       const rows = states.map((row) => ({ ...row, why: row.why.replaceAll('\n', ' ') }));
@@ -89,11 +91,13 @@ export function processCommands(kind: NetworkKind) {
       if (!rows.every(isReady)) process.exitCode = exitCodes.failed;
     });
 
-  const kill = new Command('kill')
-    .description('end one orderer with SIGKILL, like a power failure')
+  const kill = defineCommand(
+    'kill',
+    'end one orderer with SIGKILL, like a power failure',
+    `${command} kill 1`,
+  )
     .argument('<orderer>', 'number of the orderer', parseId)
     .option('--counter', 'end its trusted counter instead')
-    .addHelpText('after', exampleHelp(`${command} kill 1`))
     .action((id, { counter }) => {
       const supervisor = openLocal('kill', id);
       if (counter) {
@@ -108,12 +112,14 @@ export function processCommands(kind: NetworkKind) {
       console.log(`Orderer ${id} was killed. Start it again with \`${command} up\`.`);
     });
 
-  const logs = new Command('logs')
-    .description('show the last lines of the logs')
+  const logs = defineCommand(
+    'logs',
+    'show the last lines of the logs',
+    `${command} logs 2 --follow`,
+  )
     .argument('[orderer]', 'number of the orderer (default: all)', parseId)
     .option('--counter', 'those of the trusted counters')
     .option('-f, --follow', 'continue with new lines')
-    .addHelpText('after', exampleHelp(`${command} logs 2 --follow`))
     .action(async (id, { follow, counter }) => {
       const supervisor = openLocal('logs', id);
       const ids = id === undefined ? supervisor.network.orderers : [id];

@@ -1,5 +1,5 @@
 /** The commands of the transparency log: `verbatim get proof | checkpoint | policy`, `verify proof` and `verify chain --since`. */
-import { Command, Option } from 'commander';
+import { Option } from 'commander';
 import { formatPosition } from '../../api/formats/positions.ts';
 import { findJson, tidyLines } from '../../base/mailed-text.ts';
 import { fromBase64, toHex } from '../../base/text.ts';
@@ -34,40 +34,41 @@ import {
   type SavedFiles,
 } from '../client/saved-files.ts';
 import {
-  exampleHelp,
+  type CommandTexts,
+  defineCommand,
   parseWholeNumber,
   printData,
   printJson,
   printRestarts,
 } from '../terminal/output.ts';
 
-const getCommand = (name: string) => new Command(name).addOption(genesisOption());
+const getCommand = (...texts: CommandTexts) => defineCommand(...texts).addOption(genesisOption());
 
 const clientFor = async (file: string | undefined) =>
   file === undefined ? openProvingClient() : openClient(readTrustedGenesis(file));
 
-export const getProof = getCommand('proof')
-  .description('print the proof of one transaction, which discloses no other one')
+export const getProof = getCommand(
+  'proof',
+  'print the proof of one transaction, which discloses no other one',
+  'verbatim get proof 5f0c… > event.tlog-proof',
+)
   .argument('<id>')
   .option('--without-envelope', 'include only its hash, for parsers whose lines end at 64 KiB')
-  .addHelpText('after', exampleHelp('verbatim get proof 5f0c… > event.tlog-proof'))
   .action(async (id, { genesis, withoutEnvelope }) => {
     const client = await clientFor(genesis);
     printData(await client.proof(id, { envelope: !withoutEnvelope }));
   });
 
-export const getCheckpoint = getCommand('checkpoint')
-  .description(
-    'print a log checkpoint: the size and root of the log, cosigned by a quorum; later chains must extend it',
-  )
+export const getCheckpoint = getCommand(
+  'checkpoint',
+  'print a log checkpoint: the size and root of the log, cosigned by a quorum; later chains must extend it',
+  'verbatim get checkpoint > monday',
+  'verbatim verify chain --since monday',
+)
   .option(
     '--for-witness <size>',
     'print it as a request to an outside witness, whose last log checkpoint has this size',
     parseWholeNumber,
-  )
-  .addHelpText(
-    'after',
-    exampleHelp('verbatim get checkpoint > monday', 'verbatim verify chain --since monday'),
   )
   .action(async ({ genesis, forWitness }) => {
     if (forWitness === undefined) return printData(await (await clientFor(genesis)).checkpoint());
@@ -79,10 +80,11 @@ export const getCheckpoint = getCommand('checkpoint')
     printData(request);
   });
 
-export const getPolicy = getCommand('policy')
-  .description(
-    'print the keys and the quorum that verify proofs, derived from block 0 and the configs',
-  )
+export const getPolicy = getCommand(
+  'policy',
+  'print the keys and the quorum that verify proofs, derived from block 0 and the configs',
+  'verbatim get policy > policy',
+)
   .option(
     '--block <number>',
     'the policy after this block, for a proof from before a change of the orderers',
@@ -94,7 +96,6 @@ export const getPolicy = getCommand('policy')
       'the policy under which this proof or log checkpoint is valid',
     ).conflicts('block'),
   )
-  .addHelpText('after', exampleHelp('verbatim get policy > policy'))
   .action(({ genesis, block, for: file }) =>
     reportingRejection(async (saved) => {
       const text =
@@ -111,13 +112,15 @@ export const getPolicy = getCommand('policy')
     }),
   );
 
-export const verifyProofCommand = new Command('proof')
-  .description('verify a proof offline, and print the transaction that it proves')
+export const verifyProofCommand = defineCommand(
+  'proof',
+  'verify a proof offline, and print the transaction that it proves',
+  'verbatim verify proof event.tlog-proof --policy policy',
+)
   .argument('[file]', 'the proof (default: standard input)')
   .requiredOption('--policy <file>', 'the trusted keys and quorum, from `verbatim get policy`')
   .option('--envelope <file>', 'the envelope, in bytes or base64, for a proof without one')
   .option('--json', 'print JSON')
-  .addHelpText('after', exampleHelp('verbatim verify proof event.tlog-proof --policy policy'))
   .action((file, flags) =>
     reportingRejection(async (saved) => {
       const policy = await saved.readText(['policy'], flags.policy, policyBytesMax);

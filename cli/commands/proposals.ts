@@ -1,5 +1,5 @@
 /** `verbatim consortium propose`, `approve` and `apply`: the changes on which the members of a network agree. */
-import { Command, Option } from 'commander';
+import { Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
 import type { ChannelTerms } from '../../ledger/consortium/terms.ts';
@@ -18,20 +18,17 @@ import { signingCommand } from '../consortium/signer.ts';
 import { readCard, readPublicKeyFile } from '../network/card-file.ts';
 import { channelUrls } from '../network/home.ts';
 import { acceptLossOption, collectOrderers } from '../restart/risks.ts';
-import { exampleHelp, integerParser } from '../terminal/output.ts';
+import { defineCommand, exampleHelp, integerParser } from '../terminal/output.ts';
 import { parseSettings, withFittingBatches } from './settings.ts';
 import { mspOption, readFingerprint, readPublicKey } from './writers.ts';
 
 function proposing(name: string, description: string, example: string) {
-  return new Command(name)
-    .description(description)
-    .option(
-      '--days <n>',
-      'days until the proposal expires',
-      integerParser(1, 365),
-      validDaysDefault,
-    )
-    .addHelpText('after', exampleHelp(`verbatim consortium propose ${example} > p`));
+  return defineCommand(name, description, `verbatim consortium propose ${example} > p`).option(
+    '--days <n>',
+    'days until the proposal expires',
+    integerParser(1, 365),
+    validDaysDefault,
+  );
 }
 
 const proposingForChannel = (...texts: Parameters<typeof proposing>) =>
@@ -186,8 +183,7 @@ const removeWriter = proposingForChannel(
     });
   });
 
-const writers = new Command('writers')
-  .description('add or remove a key that may submit transactions')
+const writers = defineCommand('writers', 'add or remove a key that may submit transactions')
   .addCommand(addWriter)
   .addCommand(removeWriter);
 
@@ -200,7 +196,7 @@ const settings = proposingForChannel('settings', 'change channel settings', 'set
     );
   });
 
-const propose = new Command('propose').description('print a proposal, which the members approve');
+const propose = defineCommand('propose', 'print a proposal, which the members approve');
 for (const command of [network, add, remove, replace, key, members, channel, writers, settings])
   propose.addCommand(command);
 
@@ -228,10 +224,11 @@ propose.addCommand(
     .action((files, flags) => proposeRestart(files.map(readCard), flags.days * dayMs, flags)),
 );
 
-const restart = new Command('restart')
-  .description(
-    "in a chain restart: stop voting, and write into the proposal where this orderer's chain ends",
-  )
+const restart = defineCommand(
+  'restart',
+  "in a chain restart: stop voting, and write into the proposal where this orderer's chain ends",
+  'verbatim consortium restart p',
+)
   .argument('<files...>', 'copies of the proposal; the first file gets what all of them contain')
   .addOption(anchorOption())
   .addOption(withoutOption())
@@ -241,7 +238,6 @@ const restart = new Command('restart')
     'only say which blocks would be kept and lost; that is complete only when the other orderers have stopped voting',
   )
   .option('--yes', 'go on without asking')
-  .addHelpText('after', exampleHelp('verbatim consortium restart p'))
   .action((files, flags) => runRestart(readProposal(files), files[0]!, flags));
 
 const approve = signingCommand('approve')
@@ -267,14 +263,14 @@ const approve = signingCommand('approve')
     );
   });
 
-const apply = new Command('apply')
-  .description('put an approved proposal in force, in all its channels')
+const apply = defineCommand(
+  'apply',
+  'put an approved proposal in force, in all its channels',
+  'verbatim consortium apply p',
+  'verbatim consortium apply p.alpha p.beta p.gamma',
+)
   .argument('<files...>', 'copies of the proposal, whose approvals are merged')
   .addOption(anchorOption())
-  .addHelpText(
-    'after',
-    exampleHelp('verbatim consortium apply p', 'verbatim consortium apply p.alpha p.beta p.gamma'),
-  )
   .action(async (files, flags) => {
     const proposal = readProposal(files);
     if (proposal.kind === 'restart') return applyRestart(proposal, flags);

@@ -1,5 +1,4 @@
 /** `verbatim server rdma …`: lists and tests the RDMA devices that the provider `verbs` can use. */
-import { Command } from 'commander';
 import { exitCodes } from '../../base/failure.ts';
 import { machine } from '../../base/limits/machine.ts';
 import { checkNicTransfers, type NicReport, probeNic } from '../../rdma-binding/nic.ts';
@@ -11,16 +10,17 @@ import {
   requireNicPorts,
   toHost,
 } from '../machine/nics.ts';
-import { exampleHelp, printTable } from '../terminal/output.ts';
+import { defineCommand, printTable } from '../terminal/output.ts';
 
-const devices = new Command('devices')
-  .description('list the ports of all RDMA devices')
-  .addHelpText('after', exampleHelp('verbatim server rdma devices'))
-  .action(() => {
-    printTable(
-      requireNicPorts().map((port) => ({ ...port, addresses: port.addresses.join(' ') || 'none' })),
-    );
-  });
+const devices = defineCommand(
+  'devices',
+  'list the ports of all RDMA devices',
+  'verbatim server rdma devices',
+).action(() => {
+  printTable(
+    requireNicPorts().map((port) => ({ ...port, addresses: port.addresses.join(' ') || 'none' })),
+  );
+});
 
 function printCapabilities(report: NicReport): void {
   const { queuePairsMax, memoryRegionsMax, hasMemoryWindows, registrationCosts } = report;
@@ -69,20 +69,20 @@ async function checkDevice(device: string, ports: readonly NicPort[]): Promise<b
   return problems.length === 0;
 }
 
-const check = new Command('check')
-  .description('test each device: send, write and read data through it, and show any problems')
-  .addHelpText('after', exampleHelp('verbatim server rdma check'))
-  .action(async () => {
-    const ports = requireNicPorts();
-    for (const device of new Set(ports.map(({ card }) => card))) {
-      const devicePorts = ports.filter(({ card }) => card === device);
-      if (!(await checkDevice(device, devicePorts))) process.exitCode = exitCodes.failed;
-    }
-  });
+const check = defineCommand(
+  'check',
+  'test each device: send, write and read data through it, and show any problems',
+  'verbatim server rdma check',
+).action(async () => {
+  const ports = requireNicPorts();
+  for (const device of new Set(ports.map(({ card }) => card))) {
+    const devicePorts = ports.filter(({ card }) => card === device);
+    if (!(await checkDevice(device, devicePorts))) process.exitCode = exitCodes.failed;
+  }
+});
 
 export const commands = [
-  new Command('rdma')
-    .description('list and test the RDMA devices of this machine')
+  defineCommand('rdma', 'list and test the RDMA devices of this machine')
     .addCommand(devices)
     .addCommand(check),
 ];

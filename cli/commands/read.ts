@@ -1,4 +1,4 @@
-import { Command, Option } from 'commander';
+import { Option } from 'commander';
 import type { BlockJson, ListedTransactionJson } from '../../api/formats/json-types.ts';
 import { decodeData } from '../../api/rest/transaction-content.ts';
 import { toHex } from '../../base/text.ts';
@@ -12,7 +12,7 @@ import { PositionFile } from '../client/position-file.ts';
 import { openClient, openEvidenceClient, openProvingClient } from '../client/readers.ts';
 import { flushOutput } from '../terminal/flush.ts';
 import {
-  exampleHelp,
+  defineCommand,
   formatJson,
   integerParser,
   parseWholeNumber,
@@ -25,31 +25,34 @@ import { getCheckpoint, getPolicy, getProof } from './proofs.ts';
 const blockNames =
   'number, hash, latest, oldest, or a time such as 2026-01-05T10:00:00Z: the first block from then on';
 
-const getBlock = new Command('block')
-  .description('print a block as JSON, or in stored form')
+const getBlock = defineCommand(
+  'block',
+  'print a block as JSON, or in stored form',
+  'verbatim get block 1',
+  'verbatim get block 2026-01-05T10:00:00Z',
+  'verbatim get block 1 --raw > 1.block',
+)
   .argument('[name]', blockNames, 'latest')
   .option('--raw', 'print the bytes of common.Block')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim get block 1',
-      'verbatim get block 2026-01-05T10:00:00Z',
-      'verbatim get block 1 --raw > 1.block',
-    ),
-  )
   .action(async (name, { raw }) => {
     if (raw) printData(await (await openClient()).blockBytes(name));
     else printJson(await (await openClient()).block(name));
   });
 
-const getHeader = new Command('header')
-  .description('print the header and the certificate of a block')
+const getHeader = defineCommand(
+  'header',
+  'print the header and the certificate of a block',
+  'verbatim get header 1',
+)
   .argument('[name]', blockNames, 'latest')
-  .addHelpText('after', exampleHelp('verbatim get header 1'))
   .action(async (name) => printJson(await (await openClient()).header(name)));
 
-const getTransactions = new Command('transactions')
-  .description('print certified transactions as JSON')
+const getTransactions = defineCommand(
+  'transactions',
+  'print certified transactions as JSON',
+  'verbatim get transactions --creator OrdererMSP --decode text',
+  'verbatim get transactions --order desc --until 2026-01-05T10:00:00Z',
+)
   .option('--creator <name>', 'only those of this fingerprint or MSP id')
   .option('--type <type>', 'only those of this type, such as MESSAGE')
   .option(
@@ -64,13 +67,6 @@ const getTransactions = new Command('transactions')
     ]),
   )
   .addOption(new Option('--decode <form>', 'include the data').choices(['base64', 'text', 'json']))
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim get transactions --creator OrdererMSP --decode text',
-      'verbatim get transactions --order desc --until 2026-01-05T10:00:00Z',
-    ),
-  )
   .action(async (query) => {
     const isJson = query.decode === 'json';
     const client = await openClient();
@@ -90,8 +86,12 @@ function formatWithJsonData({ data, ...members }: ListedTransactionJson): string
   return formatJson({ ...members, data: 0 }).replace(/0(?=\s*\}$)/, () => decoded.json);
 }
 
-const getTransaction = new Command('tx')
-  .description('print the status of a transaction, its data, or its envelope')
+const getTransaction = defineCommand(
+  'tx',
+  'print the status of a transaction, its data, or its envelope',
+  'verbatim get tx 5f0c…',
+  'verbatim get tx --idempotency-key order-17 --data > order.json',
+)
   .argument('<id>')
   .addOption(
     new Option(
@@ -100,13 +100,6 @@ const getTransaction = new Command('tx')
     ).conflicts('raw'),
   )
   .option('--raw', 'print the bytes of common.Envelope')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim get tx 5f0c…',
-      'verbatim get tx --idempotency-key order-17 --data > order.json',
-    ),
-  )
   .action(async (id, { raw, data }) => {
     if (raw) printData(await (await openClient()).envelope(id));
     else if (data) printData(dataOf(await (await openClient()).envelope(id)));
@@ -116,12 +109,12 @@ const getTransaction = new Command('tx')
 const dataOf = (envelope: Uint8Array): Uint8Array =>
   getBytes(getBytes(envelope, proto.Envelope.payload), proto.Payload.data);
 
-const getReceipt = new Command('receipt')
-  .description(
-    'print the whole block of a transaction with its certificate, which proves its place',
-  )
+const getReceipt = defineCommand(
+  'receipt',
+  'print the whole block of a transaction with its certificate, which proves its place',
+  'verbatim get receipt 5f0c… | verbatim verify receipt',
+)
   .argument('<id>')
-  .addHelpText('after', exampleHelp('verbatim get receipt 5f0c… | verbatim verify receipt'))
   .action(async (id) => {
     const receipt = await (await openProvingClient()).receipt(id);
     printJson(receipt);
@@ -132,23 +125,26 @@ const getReceipt = new Command('receipt')
     );
   });
 
-const getEvidence = new Command('evidence')
-  .description('print proof of orderers that signed contradictory messages; usually none')
-  .addHelpText('after', exampleHelp('verbatim get evidence | verbatim verify evidence'))
-  .action(async () => printJson(await (await openEvidenceClient()).evidence()));
+const getEvidence = defineCommand(
+  'evidence',
+  'print proof of orderers that signed contradictory messages; usually none',
+  'verbatim get evidence | verbatim verify evidence',
+).action(async () => printJson(await (await openEvidenceClient()).evidence()));
 
-const getGenesis = new Command('genesis')
-  .description('print the hash of block 0 from its file, for the verification in the dashboard')
+const getGenesis = defineCommand(
+  'genesis',
+  'print the hash of block 0 from its file, for the verification in the dashboard',
+  'verbatim get genesis',
+)
   .addOption(genesisOption())
-  .addHelpText('after', exampleHelp('verbatim get genesis'))
   .action(({ genesis }) =>
     console.log(toHex(readAnchor(nodeCrypto, readTrustedGenesis(genesis)).genesis.hash)),
   );
 
-const get = new Command('get')
-  .description(
-    'print a block, a header, transactions, a proof, a log checkpoint, the policy, a receipt, evidence against orderers, a trust anchor, or the genesis hash',
-  )
+const get = defineCommand(
+  'get',
+  'print a block, a header, transactions, a proof, a log checkpoint, the policy, a receipt, evidence against orderers, a trust anchor, or the genesis hash',
+)
   .addCommand(getBlock)
   .addCommand(getHeader)
   .addCommand(withKeyLookUp(getTransaction))
@@ -162,8 +158,12 @@ const get = new Command('get')
   .addCommand(getPass)
   .addCommand(getGenesis);
 
-const tail = new Command('tail')
-  .description('list the newest blocks, one per line')
+const tail = defineCommand(
+  'tail',
+  'list the newest blocks, one per line',
+  'verbatim tail --follow',
+  'verbatim tail --follow --json --position tail.position',
+)
   .option('-n, --number <blocks>', 'number of blocks', integerParser(0, 1_000_000), 10)
   .option('--from <block>', 'first block', parseWholeNumber)
   .option(
@@ -172,10 +172,6 @@ const tail = new Command('tail')
   )
   .option('-f, --follow', 'continue with new blocks')
   .option('--json', 'print JSON')
-  .addHelpText(
-    'after',
-    exampleHelp('verbatim tail --follow', 'verbatim tail --follow --json --position tail.position'),
-  )
   .action(async ({ number, from, position, follow, json }) => {
     const client = await openClient();
     const file = position === undefined ? undefined : new PositionFile(position);

@@ -1,7 +1,6 @@
 /** `verbatim server scrub`: finds the real folders of the orderers, and checks their files. */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { Command } from 'commander';
 import { exitCodes, Failure, throwFailures } from '../../base/failure.ts';
 import { stateFileName } from '../../counter/process/state-file.ts';
 import { findOrderer } from '../backup/location.ts';
@@ -34,7 +33,7 @@ import {
 } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
 import { findOtherMachine, requireThisMachine } from '../network/other-machines.ts';
-import { exampleHelp } from '../terminal/output.ts';
+import { defineCommand, exampleHelp } from '../terminal/output.ts';
 import {
   counterPart,
   partsOfRunning,
@@ -129,10 +128,10 @@ async function remoteTargets(urls: readonly string[]): Promise<Target[]> {
   }));
 }
 
-const scrubCommand = new Command('scrub')
-  .description(
-    'check every stored file of all orderers; running ones repair damage from the others',
-  )
+const scrubCommand = defineCommand(
+  'scrub',
+  'check every stored file of all orderers; running ones repair damage from the others',
+)
   .option('--home <folder>', 'check only the orderer, counter or Fabric network of this folder')
   .option('--orderer <host:port...>', 'for running Fabric orderers: their admin ports')
   .option('--ca-file <file>', 'the CA of these ports, as for osnadmin')

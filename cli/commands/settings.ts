@@ -56,8 +56,10 @@ const manualHint = 'The table "Channel settings" in docs/settings.md explains ea
 const limitHint =
   '`verbatim network limit <gigabytes>` sets a limit for the disk, and fits these settings to it.';
 
-export const settingsCommand = channelCommand('settings')
-  .description('show or change the settings of the channel, which are the same for all orderers')
+export const settingsCommand = channelCommand(
+  'settings',
+  'show or change the settings of the channel, which are the same for all orderers',
+)
   .argument('[name=value...]', 'settings to change')
   .addOption(countersOption())
   .option('--yes', 'do not ask on a terminal before a change that is final or costly')

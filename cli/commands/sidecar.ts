@@ -9,20 +9,20 @@ import { createSigner, writerCommand } from '../client/envelopes.ts';
 import { findGatewayOrderers } from '../client/readers.ts';
 import { parseOperationsListen } from '../coordination/gateway-flags.ts';
 import { explainListen, isLoopbackHost, waitForStopSignal } from '../terminal/listen.ts';
-import { exampleHelp, printRestart } from '../terminal/output.ts';
+import { printRestart } from '../terminal/output.ts';
 
 /** An application soon learns that too few orderers answer, and decides itself how long it goes on. */
 const retryMs = 10_000;
 
-const sidecar = writerCommand('sidecar')
-  .description(
-    "serve the orderers' routes to an application: sign its data, and verify each answer",
-  )
+const sidecar = writerCommand(
+  'sidecar',
+  "serve the orderers' routes to an application: sign its data, and verify each answer",
+  'verbatim sidecar --listen 127.0.0.1:8000',
+)
   .addOption(genesisOption())
   .option('--listen <address>', 'its address (default: 127.0.0.1:8000)', parseOperationsListen)
   .option('--token-file <file>', 'the token that requests must have; needed unless on loopback')
   .option('--hosts <names...>', 'sites whose pages may use it, as in the setting api.hosts')
-  .addHelpText('after', exampleHelp('verbatim sidecar --listen 127.0.0.1:8000'))
   .action(async (flags) => {
     const { listen = { host: '127.0.0.1', port: 8000 }, tokenFile, hosts = [] } = flags;
     if (tokenFile === undefined && !isLoopbackHost(listen.host))

@@ -1,6 +1,6 @@
 /** `verbatim status`: a row for each orderer, one diagnosis, and one next step. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Command, Option } from 'commander';
+import { Option } from 'commander';
 import { exitCodes, Failure } from '../../base/failure.ts';
 import { ordererUrls, withChannelOption } from '../client/connection.ts';
 import { findExpiredCertificate } from '../client/expired-certificates.ts';
@@ -10,7 +10,13 @@ import { fetchNetworkStatus } from '../status/orderer-states.ts';
 import { renewCertificate } from '../status/remedies.ts';
 import { describeStatus, observe } from '../status/report.ts';
 import { statusRows } from '../status/table.ts';
-import { describeFaultModel, exampleHelp, printJson, printTable } from '../terminal/output.ts';
+import {
+  defineCommand,
+  describeFaultModel,
+  exampleHelp,
+  printJson,
+  printTable,
+} from '../terminal/output.ts';
 
 /** For the case that no orderer responds. */
 async function explainExpiry(urls: readonly string[], error: unknown): Promise<never> {
@@ -20,8 +26,10 @@ async function explainExpiry(urls: readonly string[], error: unknown): Promise<n
   throw new Failure('unreachable', formatFinding(finding).join('\n'));
 }
 
-const status = new Command('status')
-  .description('show the state of each orderer, say what is wrong, and name the next step')
+const status = defineCommand(
+  'status',
+  'show the state of each orderer, say what is wrong, and name the next step',
+)
   .option('-w, --watch', 'repeat every second')
   .addOption(
     new Option(

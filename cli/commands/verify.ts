@@ -2,7 +2,6 @@
  * `verbatim verify …`: verifies receipts, evidence, blocks and chains offline, trusting only block
  * 0 or an anchor. `proofs.ts` has the commands of the transparency log.
  */
-import { Command } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
@@ -27,15 +26,23 @@ import {
   requireOk,
   type SavedFiles,
 } from '../client/saved-files.ts';
-import { describeFaultModel, exampleHelp, printJson, printRestarts } from '../terminal/output.ts';
+import {
+  type CommandTexts,
+  defineCommand,
+  describeFaultModel,
+  printJson,
+  printRestarts,
+} from '../terminal/output.ts';
 import { verifyAnchor } from './anchors.ts';
 import { verifyProofCommand, verifySince } from './proofs.ts';
 
 /** A block of Fabric may be as large as a message of protobuf. */
 const blockBytesMax = 2 ** 31;
 
-function verifyCommand(name: string) {
-  return new Command(name).addOption(genesisOption()).addOption(channelOption());
+function verifyCommand(...texts: CommandTexts) {
+  return defineCommand(...texts)
+    .addOption(genesisOption())
+    .addOption(channelOption());
 }
 
 /** `after`: the config after a block, which says whether Fabric's Raft orderers signed that block. */
@@ -45,13 +52,13 @@ function describeModel({ faultModel }: ChannelConfig, after: ChannelConfig): str
   );
 }
 
-const receipt = verifyCommand('receipt')
-  .description(
-    'verify that a quorum signed the block of a receipt, and print the transaction that it proves',
-  )
+const receipt = verifyCommand(
+  'receipt',
+  'verify that a quorum signed the block of a receipt, and print the transaction that it proves',
+  'verbatim get receipt 5f0c… | verbatim verify receipt',
+)
   .argument('[file]', 'receipt in JSON (default: standard input)')
   .option('--json', 'print JSON')
-  .addHelpText('after', exampleHelp('verbatim get receipt 5f0c… | verbatim verify receipt'))
   .action((file, { genesis, json }) =>
     reportingRejection(async (saved) => {
       const input = await readJson(saved, 'receipt', file);
@@ -78,10 +85,12 @@ const readJson = async (
   file: string | undefined,
 ): Promise<unknown> => parseSavedJson(await saved.readText([what], file, receiptBytesMax));
 
-const evidence = verifyCommand('evidence')
-  .description('verify evidence: an orderer or a counter signed contradictory messages')
+const evidence = verifyCommand(
+  'evidence',
+  'verify evidence: an orderer or a counter signed contradictory messages',
+  'verbatim get evidence | verbatim verify evidence',
+)
   .argument('[file]', 'one item or a list, in JSON (default: standard input)')
-  .addHelpText('after', exampleHelp('verbatim get evidence | verbatim verify evidence'))
   .action((file, { genesis }) =>
     reportingRejection(async (saved) => {
       const items = [await readJson(saved, 'list of evidence', file)].flat();
@@ -106,13 +115,15 @@ const evidence = verifyCommand('evidence')
     }),
   );
 
-const block = verifyCommand('block')
-  .description('verify that a quorum signed a block; does not check the link to the previous block')
+const block = verifyCommand(
+  'block',
+  'verify that a quorum signed a block; does not check the link to the previous block',
+  'verbatim get block 1 --raw | verbatim verify block',
+)
   .argument(
     '[files...]',
     'common.Block in stored form (default: standard input), preceded by the config blocks since block 0 or the trust anchor, in order',
   )
-  .addHelpText('after', exampleHelp('verbatim get block 1 --raw | verbatim verify block'))
   .action((files, { genesis }) =>
     reportingRejection(async (saved) => {
       const anchor = readAnchor(nodeCrypto, readTrustedGenesis(genesis));
@@ -151,8 +162,12 @@ const block = verifyCommand('block')
     }),
   );
 
-const chain = verifyCommand('chain')
-  .description('verify every hash, link and certificate from block 0 on')
+const chain = verifyCommand(
+  'chain',
+  'verify every hash, link and certificate from block 0 on',
+  'verbatim verify chain --from localhost:8003',
+  'verbatim verify chain --since monday',
+)
   .option(
     '--from <source>',
     "an orderer's address, or a folder with one block per file (default: the network)",
@@ -164,13 +179,6 @@ const chain = verifyCommand('chain')
   .option(
     '--policy <file>',
     'with --since: the policy that was kept with the file, in case a restore has lost its keys',
-  )
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim verify chain --from localhost:8003',
-      'verbatim verify chain --since monday',
-    ),
   )
   .action(({ genesis, from, since, policy }) =>
     reportingRejection(async (saved) => {
@@ -197,10 +205,10 @@ const chain = verifyCommand('chain')
   );
 
 export const commands = [
-  new Command('verify')
-    .description(
-      'verify a proof, a receipt, a block, a whole chain, a trust anchor or evidence offline',
-    )
+  defineCommand(
+    'verify',
+    'verify a proof, a receipt, a block, a whole chain, a trust anchor or evidence offline',
+  )
     .addCommand(verifyProofCommand)
     .addCommand(receipt)
     .addCommand(evidence)

@@ -1,5 +1,5 @@
 /** `verbatim keygen | sign | submit`: create keys, sign transactions, and submit them. */
-import { Command, Option } from 'commander';
+import { Option } from 'commander';
 import { attempt } from '../../base/attempt.ts';
 import { exitCodes, Failure } from '../../base/failure.ts';
 import { toBase64 } from '../../base/text.ts';
@@ -20,22 +20,25 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 import { flushOutput } from '../terminal/flush.ts';
 import {
-  exampleHelp,
+  type CommandTexts,
+  defineCommand,
   type FlagsOf,
   integerParser,
   printData,
   printJson,
 } from '../terminal/output.ts';
 
-const keygen = new Command('keygen')
-  .description('create a private key, and print the public key')
+const keygen = defineCommand(
+  'keygen',
+  'create a private key, and print the public key',
+  'verbatim keygen client.pem',
+)
   .argument('<file>', 'file for the private key, readable by its owner only')
   .addOption(
     new Option('--algorithm <name>', 'type of the key')
       .choices(['ed25519', 'p256'])
       .default('ed25519'),
   )
-  .addHelpText('after', exampleHelp('verbatim keygen client.pem'))
   .action(async (file, { algorithm }) => {
     const { signer, privateKeyPem } = generateSigner(algorithm);
     try {
@@ -51,19 +54,18 @@ const keygen = new Command('keygen')
     printData(signer.publicKeyPem);
   });
 
-const signingCommand = (name: string) =>
-  writerCommand(name).option(
+const signingCommand = (...texts: CommandTexts) =>
+  writerCommand(...texts).option(
     '--allow-empty',
     'create transactions without data from empty files and lines',
   );
 
-const sign = signingCommand('sign')
-  .description('create a signed transaction, as JSON for curl')
+const sign = signingCommand(
+  'sign',
+  'create a signed transaction, as JSON for curl',
+  'echo hello | verbatim sign | curl -s --json @- localhost:8001/v1/transactions',
+)
   .argument('[file]', 'file with the data (default: standard input)')
-  .addHelpText(
-    'after',
-    exampleHelp('echo hello | verbatim sign | curl -s --json @- localhost:8001/v1/transactions'),
-  )
   .action(async (file, options) => {
     const signEnvelope = await createSigner(options);
     for await (const { data } of readInputs(file === undefined ? [] : [file], options)) {
@@ -74,8 +76,14 @@ const sign = signingCommand('sign')
 const followExample =
   'verbatim submit --follow -f app.log --idempotency-key app --position app.position';
 
-const submit = signingCommand('submit')
-  .description('sign data and submit it; prints the transaction id and its position')
+const submit = signingCommand(
+  'submit',
+  'sign data and submit it; prints the transaction id and its position',
+  'echo hello | verbatim submit',
+  followExample,
+  'verbatim submit --lines -f orders.txt --idempotency-key orders-2026-01-05',
+  'verbatim submit --msp-folder users/User1/msp --msp Org1MSP -f order.json',
+)
   .option(
     '-f, --file <files...>',
     'files to submit, one transaction each (default: standard input)',
@@ -101,15 +109,6 @@ const submit = signingCommand('submit')
   )
   .option('--timeout <seconds>', 'maximum time to wait, up to 120', integerParser(0, 120), 30)
   .option('--json', 'print JSON')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'echo hello | verbatim submit',
-      followExample,
-      'verbatim submit --lines -f orders.txt --idempotency-key orders-2026-01-05',
-      'verbatim submit --msp-folder users/User1/msp --msp Org1MSP -f order.json',
-    ),
-  )
   .action(async (flags) => {
     const followed = followSettingsOf(flags);
     const signEnvelope = await createSigner(flags);

@@ -1,7 +1,7 @@
 /** `verbatim network writers [add | remove]` and `allow`: the keys that may submit transactions. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { removeUnfinished } from '../../base/io/durable-write.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
@@ -24,7 +24,13 @@ import { channelOption } from '../client/connection.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import { clientMsp, networkHome } from '../network/home.ts';
-import { exampleHelp, type FlagsOf, printJson, printTable } from '../terminal/output.ts';
+import {
+  type CommandTexts,
+  defineCommand,
+  type FlagsOf,
+  printJson,
+  printTable,
+} from '../terminal/output.ts';
 import { channelCommand, readConfig, withAccess } from './change-command.ts';
 
 export const anyoneWarning = `With writers=anyone, signatures of transactions are not verified:
@@ -84,7 +90,7 @@ export const mspOption = () =>
     .argParser(parseMsp)
     .default(clientMsp);
 
-const addingCommand = (name: string) => channelCommand(name).addOption(mspOption());
+const addingCommand = (...texts: CommandTexts) => channelCommand(...texts).addOption(mspOption());
 
 type AddFlags = FlagsOf<typeof addingCommand> & { readonly new?: true };
 
@@ -140,31 +146,25 @@ async function listWriter(
   );
 }
 
-const add = addingCommand('add')
-  .description('let another client submit transactions, signed with its own key')
+const add = addingCommand(
+  'add',
+  'let another client submit transactions, signed with its own key',
+  'verbatim network writers add partner.pub',
+  'verbatim network writers add --new shop.pem',
+)
   .argument('<file>', "the client's public key or certificate in PEM")
   .option('--new', 'create a private key in this file first')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim network writers add partner.pub',
-      'verbatim network writers add --new shop.pem',
-    ),
-  )
   // `--channel` may stand before the subcommand, too.
   .action((file, _, command) => addWriter(file, command.optsWithGlobals()));
 
-const remove = channelCommand('remove')
-  .description('reject further transactions of a key; those in the chain remain')
+const remove = channelCommand(
+  'remove',
+  'reject further transactions of a key; those in the chain remain',
+  'verbatim network writers remove partner.pub',
+  'verbatim network writers remove 4de8ac95',
+)
   .argument('<writer>', 'file with its key or certificate, or 8 to 64 digits of its fingerprint')
   .option('--force', 'also remove the key of an orderer, or the last client')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim network writers remove partner.pub',
-      'verbatim network writers remove 4de8ac95',
-    ),
-  )
   .action(async (name, _, command) => {
     const flags = command.optsWithGlobals();
     const prefix = readFingerprint(name);
@@ -183,12 +183,14 @@ const remove = channelCommand('remove')
     );
   });
 
-export const writersCommand = new Command('writers')
-  .description('list, add or remove the keys that may submit transactions')
+export const writersCommand = defineCommand(
+  'writers',
+  'list, add or remove the keys that may submit transactions',
+  'verbatim network writers',
+)
   .option('--json', 'print the list as JSON')
   .addOption(channelOption())
   .allowExcessArguments(false)
-  .addHelpText('after', exampleHelp('verbatim network writers'))
   .addCommand(add)
   .addCommand(remove)
   .action(async ({ json, ...flags }) => {
@@ -200,8 +202,10 @@ export const writersCommand = new Command('writers')
     else printWriters(config);
   });
 
-export const allowCommand = addingCommand('allow')
-  .description('the same as `writers add`')
+export const allowCommand = addingCommand(
+  'allow',
+  'the same as `writers add`',
+  'verbatim network allow partner.pem',
+)
   .argument('<file>', "the client's public key, certificate or private key in PEM")
-  .addHelpText('after', exampleHelp('verbatim network allow partner.pem'))
   .action(addWriter);

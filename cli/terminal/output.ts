@@ -1,5 +1,5 @@
 /** Output formats, and options that several commands share. */
-import { InvalidArgumentError, Option } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { consenterIdMax } from '../../ledger/config/limits.ts';
 import { type CounterEntry, parseCounter } from '../../ledger/counters.ts';
@@ -22,6 +22,14 @@ export type FlagsOf<Declared> = Declared extends (...args: never) => infer Resul
 /** The section `Example` at the end of a command's help. */
 export function exampleHelp(...lines: readonly string[]): string {
   return `\nExample:\n${lines.map((line) => `  ${line}`).join('\n')}`;
+}
+
+/** What the help says of a command. Each example is one line. */
+export type CommandTexts = [name: string, description: string, ...examples: string[]];
+
+export function defineCommand(...[name, description, ...examples]: CommandTexts) {
+  const command = new Command(name).description(description);
+  return examples.length > 0 ? command.addHelpText('after', exampleHelp(...examples)) : command;
 }
 
 /** JSON for the standard output: indented on a terminal, and on one line otherwise. */
