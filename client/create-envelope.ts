@@ -107,10 +107,14 @@ export function decodeEnvelope(envelope: Uint8Array): DecodedEnvelope {
   return { id, type: content.type, creator: { ...content.creator }, data: new Uint8Array(data) };
 }
 
-/** Under `writers=anyone`, the orderers verify no signature, so any client can name any creator. */
-export function isSignedByCreator(crypto: Crypto, envelope: Uint8Array): boolean {
+/** Whether the creator has signed. Undefined if it has no key that can be verified here. */
+export function verifyCreator(crypto: Crypto, envelope: Uint8Array): boolean | undefined {
   const { payload = empty, signature = empty } = parseEnvelope(envelope) ?? {};
   const pem = parseSerializedIdentity(creatorOf(payload) ?? empty)?.idBytes ?? empty;
-  // Keys on other curves exist only under Fabric's rules, where the orderers verify every signature.
-  return crypto.publicKey(pem)?.verify(payload, signature) ?? true;
+  return crypto.publicKey(pem)?.verify(payload, signature);
 }
+
+/** Under `writers=anyone`, the orderers verify no signature, so any client can name any creator. */
+export const isSignedByCreator = (crypto: Crypto, envelope: Uint8Array): boolean =>
+  // Keys on other curves exist only under Fabric's rules, where the orderers verify every signature.
+  verifyCreator(crypto, envelope) ?? true;

@@ -1,18 +1,15 @@
 /** Fetches a range of blocks in stored form. The caller verifies them. */
 import { splitList } from '../ledger/envelope.ts';
-import { type Fetch, fetchBody, ResponseError } from './request.ts';
+import { type Fetch, type FetchOptions, fetchBody, ResponseError } from './request.ts';
 
-/** Orderers end a response at about 4 MiB; only a single larger block exceeds that. */
-const responseBytesMax = 64 << 20;
+/**
+ * Orderers end a response at about 4 MiB; only a single larger block exceeds that. The request fails after `timeoutMs`
+ * without any data.
+ */
+const limits = { bytesMax: 64 << 20, timeoutMs: 30_000 };
 
-/** Time without any data after which the request fails. */
-const responseTimeoutMs = 30_000;
-
-type FetchOptions = {
-  readonly fetch?: Fetch | undefined;
+type RangeOptions = Partial<Pick<FetchOptions, 'fetch' | 'bytesMax' | 'signal'>> & {
   readonly countMax: number;
-  readonly bytesMax?: number;
-  readonly signal?: AbortSignal;
 };
 
 /**
@@ -22,17 +19,11 @@ type FetchOptions = {
 export async function fetchStoredBlocks(
   base: string,
   from: number,
-  { fetch, countMax, bytesMax = responseBytesMax, signal }: FetchOptions,
+  { countMax, ...options }: RangeOptions,
 ): Promise<Uint8Array[]> {
   const accept = 'application/vnd.verbatim.blocks';
   const url = `${base}/blocks/stored?from=${from}&limit=${countMax}`;
-  const { body } = await fetchBody(url, {
-    fetch,
-    accept,
-    signal,
-    bytesMax,
-    timeoutMs: responseTimeoutMs,
-  });
+  const { body } = await fetchBody(url, { ...limits, ...options, accept });
   const blocks = splitList(body, countMax);
   if (blocks?.[0] === undefined)
     throw new ResponseError(`the response is not a list of 1 to ${countMax} blocks`);
@@ -47,12 +38,5 @@ export async function fetchStoredBlock(
   fetch?: Fetch,
 ): Promise<Uint8Array> {
   const accept = 'application/octet-stream';
-  const options = {
-    fetch,
-    accept,
-    signal,
-    bytesMax: responseBytesMax,
-    timeoutMs: responseTimeoutMs,
-  };
-  return (await fetchBody(`${base}/blocks/${number}`, options)).body;
+  return (await fetchBody(`${base}/blocks/${number}`, { ...limits, fetch, accept, signal })).body;
 }

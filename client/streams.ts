@@ -3,7 +3,7 @@ import { matchesFilter } from '../api/formats/envelope-content.ts';
 import type { BlockJson, HeaderEventJson, HeaderJson } from '../api/formats/json-types.ts';
 import type { KnownBlock } from '../api/formats/positions.ts';
 import { attempt } from '../base/attempt.ts';
-import { fromBase64, toBase64 } from '../base/text.ts';
+import { fromBase64 } from '../base/text.ts';
 import { empty } from '../ledger/protobuf.ts';
 import { isBlockNumber, requirePosition } from './arguments.ts';
 import {
@@ -16,7 +16,7 @@ import { findLatest, findOldest } from './chain-ends.ts';
 import { rebuildBlock, type VerifiedTransaction } from './chain-verifier.ts';
 import type { ProvedBlock } from './current-chain.ts';
 import type { Reader } from './reader.ts';
-import { blockNumberOf, describeBlock } from './transaction-json.ts';
+import { blockNumberOf, describeBlock, describeHeaderEvent } from './transaction-json.ts';
 import { requireNamed } from './verified-reads.ts';
 
 export type TransactionStreamOptions = Pick<
@@ -70,11 +70,8 @@ export async function* streamHeaders(reader: Reader, options: StreamOptions) {
       return { header, item: header };
     }
     const bytes = fromBase64(`${event.configBlock}`) ?? empty;
-    const { header } = await chain!.verifyBlock(number, bytes, ageMsMax);
-    return {
-      header,
-      item: header.kind === 'config' ? { ...header, configBlock: toBase64(bytes) } : header,
-    };
+    const block = await chain!.verifyBlock(number, bytes, ageMsMax);
+    return { header: block.header, item: describeHeaderEvent(block) };
   };
   yield* follow(
     reader,

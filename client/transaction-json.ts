@@ -56,6 +56,10 @@ function decodeData(bytes: Uint8Array, form: Decoding) {
   return { dataError: `The data ${checked.defect}.` };
 }
 
+/** The stream of headers has the whole of each config block. */
+export const describeHeaderEvent = ({ header, bytes }: ProvedBlock) =>
+  header.kind === 'config' ? { ...header, configBlock: toBase64(bytes) } : header;
+
 export function describeBlock(block: ProvedBlock, detail: BlockDetail): BlockJson {
   const { certificate, ...header } = block.header;
   const { bytes, transactions, envelopes } = block;

@@ -1,7 +1,9 @@
 /** Requests what the orderers have on their machines. Each speaks only for itself. */
 import { randomBytes } from 'node:crypto';
-import type { InstallationJson } from '../../api/formats/json-types.ts';
-import { installation as installationSchema } from '../../api/formats/json-types.ts';
+import {
+  type InstallationJson,
+  installation as installationSchema,
+} from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
 import { ProblemError } from '../../client/request.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';

@@ -4,15 +4,10 @@ import type { CreatorJson } from '../../api/formats/json-types.ts';
 import { formatTime } from '../../api/rest/text.ts';
 import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toBase64, toHex } from '../../base/text.ts';
+import { verifyCreator } from '../../client/create-envelope.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import {
-  computeEnvelopeId,
-  creatorOf,
-  parseEnvelope,
-  parseSerializedIdentity,
-} from '../../ledger/envelope.ts';
-import { empty } from '../../ledger/protobuf.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { parsePublicKey } from '../../ledger/public-key.ts';
 
 export type ProvenTransaction = {
@@ -78,7 +73,7 @@ function findCreatorProof(
   if (writers === 'anyone') return 'none';
   // The creator of a config need not be a writer: the signatures inside the config authorise it.
   const isWriter = writers === 'listed' && type !== 'CONFIG';
-  if (!isWriter && !hasValidSignature(envelope)) return 'none';
+  if (!isWriter && !verifyCreator(nodeCrypto, envelope)) return 'none';
   if (type === 'MESSAGE' && ordererKeys.some((pem) => fingerprintOf(pem) === fingerprint))
     return 'orderer';
   return isWriter ? 'writer' : 'key';
@@ -87,14 +82,6 @@ function findCreatorProof(
 function fingerprintOf(pem: string): string | undefined {
   const key = parsePublicKey(pem);
   return key && toHex(nodeCrypto.sha256(key.spki));
-}
-
-function hasValidSignature(envelopeBytes: Uint8Array): boolean {
-  const envelope = parseEnvelope(envelopeBytes);
-  if (envelope === undefined) return false;
-  const identity = parseSerializedIdentity(creatorOf(envelope.payload) ?? empty);
-  const key = identity && nodeCrypto.publicKey(identity.idBytes);
-  return key?.verify(envelope.payload, envelope.signature) === true;
 }
 
 function explainCreator(proof: CreatorProof, writers: ProvenTransaction['writers']): string[] {

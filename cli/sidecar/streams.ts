@@ -13,12 +13,11 @@ import {
 } from '../../api/rest/chain-stream.ts';
 import { blockEvents, headerEvents, transactionEvents } from '../../api/rest/routes/stream.ts';
 import { type ScanOptions, TransactionScan } from '../../api/rest/transaction-scan.ts';
-import { toBase64 } from '../../base/text.ts';
 import type { Client } from '../../client/client.ts';
 import type { ProvedBlock } from '../../client/current-chain.ts';
 import { hasProblem } from '../../client/request.ts';
 import { followBlocks } from '../../client/streams.ts';
-import { describeBlock } from '../../client/transaction-json.ts';
+import { describeBlock, describeHeaderEvent } from '../../client/transaction-json.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type Handler, problemOf, toParsedBlock } from './handler.ts';
 
@@ -116,11 +115,7 @@ export const streamHandlers = {
       return { head: toParsedBlock(block).head, text: () => text, textLength: () => text.length };
     },
   ]),
-  streamHeaders: streamHandler(() => [
-    headerEvents,
-    ({ header, bytes }) =>
-      header.kind === 'config' ? { ...header, configBlock: toBase64(bytes) } : header,
-  ]),
+  streamHeaders: streamHandler(() => [headerEvents, describeHeaderEvent]),
   streamTransactions: streamHandler((filter: Omit<ScanOptions, 'hasPlace'>) => [
     transactionEvents(new TransactionScan(nodeCrypto.sha256, { ...filter, hasPlace: true })),
     toParsedBlock,
