@@ -19,7 +19,7 @@ import {
   parseOrdererId,
 } from '../terminal/output.ts';
 
-export type ChangeFlags = FlagsOf<typeof channelCommand>;
+type ChangeFlags = FlagsOf<typeof channelCommand>;
 
 /** Creates a command that changes a channel config. */
 export function changeCommand(...texts: CommandTexts) {

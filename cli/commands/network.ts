@@ -50,7 +50,7 @@ import { refuseInConsortium } from './change-command.ts';
 import { channelsCommand } from './channels.ts';
 import { limitCommand } from './limit.ts';
 import { memberCommands } from './members.ts';
-import { type NetworkKind, processCommands } from './processes.ts';
+import { processCommands } from './processes.ts';
 import { settingsCommand } from './settings.ts';
 import { allowCommand, writersCommand } from './writers.ts';
 
@@ -239,7 +239,7 @@ const up = creatingCommand(
 
 async function fetchRows() {
   const network = openNetwork();
-  const fetchRow = async ({ id, url }: { readonly id: number; readonly url: string }) => {
+  const rows = (await findMembers(network)).map(async ({ id, url }) => {
     const { state, why } = await (network.hosts === undefined
       ? supervise(network).state(id)
       : fetchNetworkState(network.home, id, url));
@@ -249,8 +249,8 @@ async function fetchRows() {
       url,
       why,
     } as const;
-  };
-  return Promise.all((await findMembers(network)).map(fetchRow));
+  });
+  return Promise.all(rows);
 }
 
 /** The fault model of the orderers' config, or else the one that was last recorded here. */
@@ -275,15 +275,6 @@ async function findMembers(network: Network): Promise<{ id: number; url: string 
     return { id: member.id, url: found?.url ?? urlsOf(member, responders, config)[0] ?? '' };
   });
 }
-
-const adviseElsewhere: NonNullable<NetworkKind['adviseElsewhere']> = (name, id) => {
-  const advice = {
-    down: `\`systemctl stop ${unitName(id)}\`, or end \`verbatim server start\``,
-    kill: `\`systemctl kill --signal=KILL ${unitName(id)}\`, or send SIGKILL to the process of the orderer`,
-    logs: `\`journalctl --unit ${unitName(id)} --output cat\`, or read the output of \`verbatim server start\``,
-  };
-  return `On the machine of each, use ${advice[name]}.`;
-};
 
 const access = accessCommands({
   command: 'verbatim network',
@@ -316,7 +307,14 @@ const processes = processCommands({
   open: () => supervise(openNetwork()),
   fetchRows,
   fetchNotes,
-  adviseElsewhere,
+  adviseElsewhere(name, id) {
+    const advice = {
+      down: `\`systemctl stop ${unitName(id)}\`, or end \`verbatim server start\``,
+      kill: `\`systemctl kill --signal=KILL ${unitName(id)}\`, or send SIGKILL to the process of the orderer`,
+      logs: `\`journalctl --unit ${unitName(id)} --output cat\`, or read the output of \`verbatim server start\``,
+    };
+    return `On the machine of each, use ${advice[name]}.`;
+  },
 });
 for (const [heading, group] of Object.entries({
   'Run the network:': [init, start, up, ...processes],

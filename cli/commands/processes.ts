@@ -10,7 +10,7 @@ import { describeProviders, isReady, type OrdererState } from '../supervisor/ord
 import type { Supervisor } from '../supervisor/supervisor.ts';
 import { defineCommand, printJson, printTable } from '../terminal/output.ts';
 
-export type NetworkKind = {
+type NetworkKind = {
   /** The command that these belong to, such as `verbatim network`. */
   readonly command: string;
   /** Throws a Failure if there is no such network. */

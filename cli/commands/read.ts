@@ -35,8 +35,9 @@ const getBlock = defineCommand(
   .argument('[name]', blockNames, 'latest')
   .option('--raw', 'print the bytes of common.Block')
   .action(async (name, { raw }) => {
-    if (raw) printData(await (await openClient()).blockBytes(name));
-    else printJson(await (await openClient()).block(name));
+    const client = await openClient();
+    if (raw) printData(await client.blockBytes(name));
+    else printJson(await client.block(name));
   });
 
 const getHeader = defineCommand(
@@ -101,9 +102,10 @@ const getTransaction = defineCommand(
   )
   .option('--raw', 'print the bytes of common.Envelope')
   .action(async (id, { raw, data }) => {
-    if (raw) printData(await (await openClient()).envelope(id));
-    else if (data) printData(dataOf(await (await openClient()).envelope(id)));
-    else printJson(await (await openClient()).transaction(id));
+    const client = await openClient();
+    if (raw) printData(await client.envelope(id));
+    else if (data) printData(dataOf(await client.envelope(id)));
+    else printJson(await client.transaction(id));
   });
 
 const dataOf = (envelope: Uint8Array): Uint8Array =>

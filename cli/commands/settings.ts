@@ -43,9 +43,9 @@ import {
   requireVersions,
   withImpliedSettings,
 } from '../network/versions.ts';
-import { countersOption, exampleHelp, printTable } from '../terminal/output.ts';
+import { countersOption, exampleHelp, type FlagsOf, printTable } from '../terminal/output.ts';
 import { waitOut } from '../terminal/progress.ts';
-import { type ChangeFlags, channelCommand, readConfig } from './change-command.ts';
+import { channelCommand, readConfig } from './change-command.ts';
 import { anyoneWarning, printWriters } from './writers.ts';
 
 /** Time for connections that are being set up, such as after the previous change. */
@@ -131,11 +131,7 @@ export function withFittingBatches(
 async function changeSettings(
   administration: Administration,
   requested: Partial<ChannelSettings>,
-  {
-    channel,
-    counter: counters,
-    yes,
-  }: ChangeFlags & { readonly counter?: NamedCounters | undefined; readonly yes?: true },
+  { channel, counter: counters, yes }: FlagsOf<typeof settingsCommand>,
 ) {
   const access = accessTo(administration, channel);
   const before = await fetchConfig(access.urls);

@@ -94,57 +94,47 @@ const addingCommand = (...texts: CommandTexts) => channelCommand(...texts).addOp
 
 type AddFlags = FlagsOf<typeof addingCommand> & { readonly new?: true };
 
-function addWriter(file: string, flags: AddFlags): Promise<void> {
-  return runRepeatably(networkHome(), `writers add ${resolve(file)}`, (wasInterrupted, begin) =>
-    listWriter(file, flags, wasInterrupted === true, () => begin(true)),
-  );
-}
-
-/** `wasInterrupted`: an earlier run with `--new` has begun, so a key in the file is the one that it created. */
-async function listWriter(
-  file: string,
-  flags: AddFlags,
-  wasInterrupted: boolean,
-  onCreate: () => Promise<void>,
-): Promise<void> {
-  if (wasInterrupted) await removeUnfinished(file);
-  else if (flags.new && existsSync(file)) {
-    throw new Failure(
-      'configuration',
-      `${file} already exists and was not overwritten. Without --new, its key is added.`,
-    );
-  }
-  const created = flags.new && !existsSync(file) ? generateSigner('ed25519') : undefined;
-  const pem = flags.new
-    ? (created?.signer ?? loadIdentity(file)).publicKeyPem
-    : readPublicKey(file);
-  const writer = serializedIdentity(flags.msp, pem);
-  let isAdded = false;
-  const createChange = (config: ChannelConfig) => {
-    const change = withWriter(config, writer);
-    isAdded ||= change !== undefined;
-    return change;
-  };
-  await withAccess(flags, async (access) => {
-    if (created !== undefined) {
-      // The order matters: a new key is created only if the change can succeed, and is on disk before a config lists it.
-      await checkChange(access, createChange);
-      await onCreate();
-      await writeDurably(file, created.privateKeyPem, { mode: 0o600, isNew: true });
+const addWriter = (file: string, flags: AddFlags): Promise<void> =>
+  runRepeatably(networkHome(), `writers add ${resolve(file)}`, async (wasInterrupted, begin) => {
+    // If an earlier run with `--new` has begun, a key in the file is the one that it created.
+    if (wasInterrupted) await removeUnfinished(file);
+    else if (flags.new && existsSync(file)) {
+      throw new Failure(
+        'configuration',
+        `${file} already exists and was not overwritten. Without --new, its key is added.`,
+      );
     }
-    if (flags.new) console.log(`The new private key is in ${file}.`);
-    await changeConfig(access, createChange);
+    const created = flags.new && !existsSync(file) ? generateSigner('ed25519') : undefined;
+    const pem = flags.new
+      ? (created?.signer ?? loadIdentity(file)).publicKeyPem
+      : readPublicKey(file);
+    const writer = serializedIdentity(flags.msp, pem);
+    let isAdded = false;
+    const createChange = (config: ChannelConfig) => {
+      const change = withWriter(config, writer);
+      isAdded ||= change !== undefined;
+      return change;
+    };
+    await withAccess(flags, async (access) => {
+      if (created !== undefined) {
+        // The order matters: a new key is created only if the change can succeed, and is on disk before a config lists it.
+        await checkChange(access, createChange);
+        await begin(true);
+        await writeDurably(file, created.privateKeyPem, { mode: 0o600, isNew: true });
+      }
+      if (flags.new) console.log(`The new private key is in ${file}.`);
+      await changeConfig(access, createChange);
+    });
+    console.log(`Writer ${fingerprintOf(pem)} ${isAdded ? 'was added' : 'is listed already'}.`);
+    const mspFlag = flags.msp === clientMsp ? '' : ` --msp ${flags.msp}`;
+    const channelFlag = flags.channel === undefined ? '' : ` --channel ${flags.channel}`;
+    const keyName = flags.new ? file : '<its private key>';
+    console.log(
+      isCertificate(pem)
+        ? `The client can submit transactions whose creator is ${flags.msp} with exactly this certificate.`
+        : `The client can submit transactions: \`verbatim submit --key ${keyName}${mspFlag}${channelFlag}\`.`,
+    );
   });
-  console.log(`Writer ${fingerprintOf(pem)} ${isAdded ? 'was added' : 'is listed already'}.`);
-  const mspFlag = flags.msp === clientMsp ? '' : ` --msp ${flags.msp}`;
-  const channelFlag = flags.channel === undefined ? '' : ` --channel ${flags.channel}`;
-  const keyName = flags.new ? file : '<its private key>';
-  console.log(
-    isCertificate(pem)
-      ? `The client can submit transactions whose creator is ${flags.msp} with exactly this certificate.`
-      : `The client can submit transactions: \`verbatim submit --key ${keyName}${mspFlag}${channelFlag}\`.`,
-  );
-}
 
 const add = addingCommand(
   'add',

@@ -1,6 +1,6 @@
 /**
  * The handlers that read one transaction, block or proof, and those that list blocks and transactions in pages. The
- * lists are filtered from verified blocks, so no orderer can omit an item.
+ * lists are filtered from verified blocks, so no orderer can omit an item. Each export has the name of its operation.
  */
 import { normalisePem } from '../../api/formats/idempotency-keys.ts';
 import { schemaProblem } from '../../api/http/errors.ts';
@@ -43,7 +43,10 @@ async function readTransaction(
 }
 
 /** By default, the key is one of the application's own. `identity` names another writer, and `client` a client of an orderer. */
-const findTransactionByKey: Handler<KeyQuery & Decode> = async ({ query, accept }, context) => {
+export const findTransactionByKey: Handler<KeyQuery & Decode> = async (
+  { query, accept },
+  context,
+) => {
   const { key, index, line, client, identity, mspId } = query;
   if (!key || key.length > 256) return schemaProblem('key', 'must have 1 to 256 characters');
   if (identity !== undefined && normalisePem(identity) === undefined)
@@ -61,21 +64,22 @@ const findTransactionByKey: Handler<KeyQuery & Decode> = async ({ query, accept 
   return readTransaction(context, id, query, accept);
 };
 
-const getTransaction: Handler<Decode> = ({ params, query, accept }, context) =>
+export const getTransaction: Handler<Decode> = ({ params, query, accept }, context) =>
   readTransaction(context, params.id, query, accept);
 
-const getReceipt: Handler = async ({ params }, { client }) =>
+export const getReceipt: Handler = async ({ params }, { client }) =>
   jsonResponse(await client.receipt(params.id), noStore);
 
-const getProof: Handler<{ envelope: string }> = async ({ params, query }, { client }) =>
+export const getProof: Handler<{ envelope: string }> = async ({ params, query }, { client }) =>
   textResponse(await client.proof(params.id, { envelope: query.envelope === 'true' }));
 
-const getCheckpoint: Handler = async (_, { client }) => textResponse(await client.checkpoint());
+export const getCheckpoint: Handler = async (_, { client }) =>
+  textResponse(await client.checkpoint());
 
-const getPolicy: Handler<{ block?: string }> = async ({ query: { block } }, { client }) =>
+export const getPolicy: Handler<{ block?: string }> = async ({ query: { block } }, { client }) =>
   textResponse(await client.policy(block === undefined ? undefined : Number(block)));
 
-const getBlock: Handler<{ transactions: TransactionDetail }> = async (
+export const getBlock: Handler<{ transactions: TransactionDetail }> = async (
   { params, query, accept },
   { client },
 ) =>
@@ -83,19 +87,8 @@ const getBlock: Handler<{ transactions: TransactionDetail }> = async (
     ? bytesResponse(await client.blockBytes(params.block))
     : jsonResponse(await client.block(params.block, query.transactions), noStore);
 
-const getHeader: Handler = async ({ params }, { client }) =>
+export const getHeader: Handler = async ({ params }, { client }) =>
   jsonResponse(await client.header(params.block), noStore);
-
-export const lookUpHandlers = {
-  getTransaction,
-  findTransactionByKey,
-  getReceipt,
-  getProof,
-  getCheckpoint,
-  getPolicy,
-  getBlock,
-  getHeader,
-};
 
 type Page = { readonly limit: number };
 type Range = Page & { readonly from?: string; readonly until?: string; readonly order: Order };
@@ -130,7 +123,7 @@ async function* scanBlock(scan: TransactionScan, block: ParsedBlock, first: numb
   }
 }
 
-const listTransactions: Handler<Range & Filter & { index?: number }> = async (
+export const listTransactions: Handler<Range & Filter & { index?: number }> = async (
   { query, location },
   { reader, signal },
 ) => {
@@ -151,7 +144,7 @@ const listTransactions: Handler<Range & Filter & { index?: number }> = async (
   return pageOf(list(), `${location.basePath}/transactions`, query);
 };
 
-const listBlockTransactions: Handler<Page & Filter & { from: number }> = async (
+export const listBlockTransactions: Handler<Page & Filter & { from: number }> = async (
   { query, params, location },
   { reader },
 ) => {
@@ -168,7 +161,7 @@ const listBlockTransactions: Handler<Page & Filter & { from: number }> = async (
   );
 };
 
-const listBlocks: Handler<Range & { transactions: TransactionDetail }> = async (
+export const listBlocks: Handler<Range & { transactions: TransactionDetail }> = async (
   { query, location },
   { reader, signal },
 ) => {
@@ -180,5 +173,3 @@ const listBlocks: Handler<Range & { transactions: TransactionDetail }> = async (
   }
   return pageOf(list(), `${location.basePath}/blocks`, query);
 };
-
-export const listHandlers = { listTransactions, listBlockTransactions, listBlocks };

@@ -25,7 +25,7 @@ import {
 } from '../../orderer/host/operations/metric-registry.ts';
 import type { WriterSigner } from '../client/envelopes.ts';
 import { type Handler, problemOf } from './handler.ts';
-import { listHandlers, lookUpHandlers } from './reads.ts';
+import * as readHandlers from './reads.ts';
 import { streamHandlers } from './streams.ts';
 import { submitTransactions } from './submit.ts';
 
@@ -55,8 +55,7 @@ export function buildSidecar({
   const reader = readerOf(client);
   const handlers: Record<string, Handler<never>> = {
     submitTransactions,
-    ...lookUpHandlers,
-    ...listHandlers,
+    ...readHandlers,
     ...streamHandlers,
     getReadiness: readinessHandler(reader),
   };
