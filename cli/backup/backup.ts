@@ -13,6 +13,7 @@ import {
   readDurableHeight,
 } from '../../ledger/store/ledger-reader.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
+import { listNames } from '../machine/create-home.ts';
 import { localSnapshotFolder, ordererHome } from '../network/home.ts';
 import { Progress } from '../terminal/progress.ts';
 import {
@@ -32,7 +33,6 @@ import {
   furtherChannelsIn,
   isNumbered,
   listChannels,
-  listNames,
   type OrdererLocation,
   readLedgerFolder,
 } from './location.ts';
@@ -77,12 +77,10 @@ export async function findSource(
       : [ordererHome(home, id)];
   if (inner.length > 1)
     throw new Failure('usage', `${home} has several orderers. Choose one with --orderer.`);
-  const orderer = findOrderer(inner[0] ?? home);
+  const [folder = home] = inner;
+  const orderer = findOrderer(folder);
   if (orderer !== undefined) return orderer;
-  throw new Failure(
-    'configuration',
-    `${inner[0] ?? home} is not the folder of an orderer or of a network.`,
-  );
+  throw new Failure('configuration', `${folder} is not the folder of an orderer or of a network.`);
 }
 
 /** The folders of an orderer that contain a ledger, one for each channel. */
@@ -197,10 +195,12 @@ async function describeChannel(
     );
   const { config, hash } = readGenesis(fastestCrypto, await block(0));
   const signedStart = summary?.treeStart.length ? toBase64(summary.treeStart) : undefined;
-  const logStart = (await readLogStart(folder, { oldest, height })) ?? signedStart;
-  const entry = { name: config.channel, genesis: toHex(hash), oldest, height };
+  const logStart = (await readLogStart(folder, oldest, height)) ?? signedStart;
   return {
-    ...entry,
+    name: config.channel,
+    genesis: toHex(hash),
+    oldest,
+    height,
     ...(logStart !== undefined && { logStart }),
     ...(summary && { summaryBytes: summary.bytes.length }),
   };

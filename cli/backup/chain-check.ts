@@ -38,6 +38,12 @@ export async function* checkChain(
   const { oldest, height } = channel;
   let { head, newBlock: genesis } = valid(checkGenesis(channel, await read()));
   yield { block: genesis, config: head.config };
+  const audit = (bytes: Uint8Array): CheckedBlock => {
+    const next = valid(auditNextBlock(crypto, head, bytes));
+    head = next.head;
+    for (const check of checks) check.add(next);
+    return { block: next.newBlock, config: head.config };
+  };
   if (oldest > 1) {
     const kept = valid(await readKeptBlocks(oldest, read));
     const context = { crypto, config: head.config };
@@ -46,21 +52,10 @@ export async function* checkChain(
     const start = valid(
       await verifyChainStart(context, 1, oldest, async (n) => kept.get(n), listConfigs),
     );
-    const first = valid(auditNextBlock(crypto, start.head, kept.get(oldest)!));
-    head = first.head;
-    for (const check of checks) check.add(first);
-    yield {
-      start: { ...start, kept: [genesis, ...start.kept] },
-      block: first.newBlock,
-      config: head.config,
-    };
+    head = start.head;
+    yield { start: { ...start, kept: [genesis, ...start.kept] }, ...audit(kept.get(oldest)!) };
   }
-  while (head.height < height) {
-    const next = valid(auditNextBlock(crypto, head, await read()));
-    head = next.head;
-    for (const check of checks) check.add(next);
-    yield { block: next.newBlock, config: head.config };
-  }
+  while (head.height < height) yield audit(await read());
 }
 
 function checkGenesis({ name, genesis }: ChannelEntry, bytes: Uint8Array): Genesis | string {

@@ -2,12 +2,13 @@
  * Finds the folders that `verbatim server backup` and `verbatim server restore` work on: in a local network, in the
  * layout of the systemd unit, in a container, or where the settings of a Fabric orderer say.
  */
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Failure } from '../../base/failure.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
 import { introductionFile } from '../../orderer/files/introduction.ts';
 import { fabricHome, findFabricNetwork, ordererFolder } from '../fabric/home.ts';
+import { listNames } from '../machine/create-home.ts';
 import { unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
 import { findNetwork, networkHome, ordererHome, ownCardFile } from '../network/home.ts';
 import { readingSettings } from '../terminal/file-errors.ts';
@@ -19,9 +20,8 @@ export type OrdererLocation = {
   readonly home: string;
 };
 
-export type LocalNetwork = {
-  readonly kind: Contents['kind'];
-  readonly home: string;
+/** Its `home` is the folder of the network. */
+export type LocalNetwork = OrdererLocation & {
   /** The folder of each orderer, by its number. */
   readonly orderers: ReadonlyMap<number, string>;
 };
@@ -32,9 +32,6 @@ export type BackupSource = OrdererLocation & { readonly network?: LocalNetwork }
 
 export const defaultNetworkHome = (kind: Contents['kind']): string =>
   kind === 'rest' ? networkHome() : fabricHome();
-
-export const listNames = (folder: string): string[] =>
-  existsSync(folder) ? readdirSync(folder).sort() : [];
 
 /** Undefined if this folder has no network. Throws a Failure if its orderers are on other machines. */
 export function findLocalNetwork(home: string): LocalNetwork | undefined {

@@ -9,7 +9,7 @@ import { diskFolder } from '../../base/io/disk.ts';
 import { PublishedSnapshots } from '../../coordination/chain/published-snapshots.ts';
 import { readBlockContent } from '../../coordination/state/apply.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { fastestCrypto as crypto, fastestCrypto } from '../../ledger/crypto/sodium.ts';
+import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { type LedgerReader, openLedgerReader } from '../../ledger/store/ledger-reader.ts';
 import type { CertifiedBlock } from '../../ledger/verify/audit.ts';
 import {
@@ -96,12 +96,11 @@ export function checkSummary(
   };
 }
 
-type Range = Pick<ChannelEntry, 'oldest' | 'height'>;
-
 /** The earliest start of the log within these blocks. Undefined if none is needed, or the files of the tree have none. */
 export async function readLogStart(
   folder: string,
-  { oldest, height }: Range,
+  oldest: number,
+  height: number,
 ): Promise<string | undefined> {
   const files = new TreeFiles(diskFolder(folder));
   const state = oldest > 0 ? await files.readHead() : undefined;
@@ -147,7 +146,7 @@ export function checkLog({ name, oldest, logStart }: ChannelEntry): ContentCheck
  * whose snapshots prove that it has one.
  */
 export function checkTree({ name, oldest, height }: ChannelEntry) {
-  const snapshots = new PublishedSnapshots(fastestCrypto);
+  const snapshots = new PublishedSnapshots(crypto);
   let hasBundles = false;
   let hasSnapshot = false;
   let isOfFabric = false;

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { makeDurable, renameDurably, syncEntry } from '../../base/io/durable-folder.ts';
 import { readDurableHeight } from '../../ledger/store/ledger-reader.ts';
 import { isAnchorFile } from '../client/anchors.ts';
-import { listNames } from './location.ts';
+import { listNames } from '../machine/create-home.ts';
 
 export type Replacement = {
   /** The folder of the channel. */

@@ -114,9 +114,10 @@ export async function restore(
     for (const target of plan.targets) {
       const first = await mkdir(target.dataFolder, { recursive: true, mode: 0o700 });
       if (first !== undefined) created.push(first);
-      await rm(scratchOf(target), { recursive: true, force: true });
-      cleanups.unshift(() => rm(scratchOf(target), { recursive: true, force: true }));
-      await requireStopped(target, contents, (unlock) => cleanups.unshift(unlock));
+      const removeScratch = () => rm(scratchOf(target), { recursive: true, force: true });
+      await removeScratch();
+      cleanups.unshift(removeScratch);
+      await requireStopped(target, contents, cleanups);
     }
     const [first, ...others] = plan.targets.map((target) => join(scratchOf(target), 'channels'));
     const built: BuiltLedger[] = [];
@@ -187,11 +188,11 @@ function isDiskFull(error: unknown): boolean {
 
 const scratchOf = ({ dataFolder }: RestoreTarget): string => join(dataFolder, scratchName);
 
-/** Throws a Failure if the orderer runs. Otherwise it cannot start until the locks are released. */
+/** Throws a Failure if the orderer runs. Otherwise it cannot start until the `cleanups` release the locks. */
 async function requireStopped(
   target: RestoreTarget,
   contents: Contents,
-  onLock: (unlock: () => Promise<void>) => void,
+  cleanups: (() => Promise<void>)[],
 ): Promise<void> {
   const running = new Failure(
     'failed',
@@ -204,7 +205,7 @@ async function requireStopped(
       join(scratchOf(target), 'locks', name),
     );
     if (unlock === undefined) throw running;
-    onLock(unlock);
+    cleanups.unshift(unlock);
   }
 }
 

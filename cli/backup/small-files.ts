@@ -16,12 +16,12 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import type { LedgerReader } from '../../ledger/store/ledger-reader.ts';
 import { introductionFile } from '../../orderer/files/introduction.ts';
-import { volumeEntry } from '../machine/create-home.ts';
+import { listNames, volumeEntry } from '../machine/create-home.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { ownCardFile } from '../network/home.ts';
 import { type Contents, type FileEntry, type SavedFile, serverFolders } from './archive.ts';
-import { type BackupSource, listNames, readLedgerFolder, settingsNames } from './location.ts';
+import { type BackupSource, readLedgerFolder, settingsNames } from './location.ts';
 
 /** The folder of each base; undefined if the files of that base are not wanted. */
 export type Bases = Readonly<Partial<Record<FileEntry['base'], string | undefined>>> & {

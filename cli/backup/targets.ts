@@ -7,7 +7,7 @@ import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
-import { volumeEntry } from '../machine/create-home.ts';
+import { listNames, volumeEntry } from '../machine/create-home.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { UnfinishedCommand, unfinishedPrefix } from '../machine/unfinished-command.ts';
 import { unitHome } from '../machine/unit.ts';
@@ -22,7 +22,6 @@ import {
   furtherChannelsIn,
   isNumbered,
   type LocalNetwork,
-  listNames,
   type OrdererLocation,
   readLedgerFolder,
   settingsNames,
@@ -195,7 +194,7 @@ const otherOrderer = ({ orderer }: Contents, home: string): Failure =>
     `This is a backup of ${orderer}. It can give its chain to ${home}, but that folder lacks its own settings and key.`,
   );
 
-function requireKind({ kind }: Contents, found: Pick<OrdererLocation, 'kind' | 'home'>): void {
+function requireKind({ kind }: Contents, found: OrdererLocation): void {
   if (found.kind === kind) return;
   const [backup, folder] = kind === 'fabric' ? ['is', 'is not'] : ['is not', 'is'];
   throw new Failure(

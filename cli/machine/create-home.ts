@@ -29,7 +29,8 @@ export const isVolumeRoot = (folder: string): boolean =>
   existsSync(join(folder, volumeEntry)) ||
   (existsSync(folder) && statSync(folder).dev !== statSync(dirname(folder)).dev);
 
-const listNames = (folder: string): string[] => (existsSync(folder) ? readdirSync(folder) : []);
+export const listNames = (folder: string): string[] =>
+  existsSync(folder) ? readdirSync(folder).sort() : [];
 
 /** The names in a folder, without those that a new volume or an incomplete creation has. */
 export const listContent = (folder: string): string[] =>
