@@ -41,9 +41,11 @@ export async function openChannelRestart(
   const [root, signers] = [await findRoot(urls), loadAdministratorKeys(adminKey)];
   const contacts = urls.map((url) => new Contact(restLine(url, signers[0]!), thisMachine, signers));
   const genesis = genesisHashOf(root);
-  const options = { ...thisMachine, root, genesis, lost, acceptedLosses };
   const record = new SignedRestart(home, name);
-  const surveyor = new Surveyor({ ...options, record }, contacts);
+  const surveyor = new Surveyor(
+    { ...thisMachine, root, genesis, lost, acceptedLosses, record },
+    contacts,
+  );
   return new ChannelRestart(surveyor, { print: console.error, isDryRun });
 }
 

@@ -19,7 +19,7 @@ import {
   type RestartConsent,
 } from '../../orderer/restart/operator/procedure.ts';
 import type { Member } from '../../orderer/restart/operator/survey-types.ts';
-import { dissentersMax, refusalsMax } from '../../orderer/restart/restart-plan.ts';
+import { dissentersMax } from '../../orderer/restart/restart-plan.ts';
 import {
   type Administration,
   accessTo,
@@ -35,7 +35,6 @@ import {
   withPresentCounters,
 } from '../channel/counters.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
-import { describeMissingKey, holdsKey } from '../client/installations.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
@@ -56,13 +55,18 @@ import {
   stepsForOthers,
   stepsToInstall,
 } from '../members/remote-steps.ts';
-import { channelUrls, type Network, newestConfigFile, ordererHome } from '../network/home.ts';
+import { channelUrls, newestConfigFile, ordererHome } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
-import { waitForState } from '../supervisor/orderer-state.ts';
 import { createRestartBlock, openChannelRestart, takesOnlyFiles } from './rest-block.ts';
 import { type LocalCopies, localRisksOf } from './risks.ts';
 import { SignedRestart } from './signed-restart.ts';
-import { findSurvivors, waitForChannels, waitUntilVoting } from './survivors.ts';
+import {
+  findSurvivors,
+  requireKeys,
+  runMembers,
+  waitForChannels,
+  waitUntilVoting,
+} from './survivors.ts';
 
 /** An orderer reads this file in its folder when it starts. */
 const restartFile = 'restart.block';
@@ -164,7 +168,7 @@ async function restartChannels(
     );
   }
   if (channels.length === 0) return finishInterrupted(earlier, further, options, interrupted);
-  requireKeys(earlier, options);
+  requireKeys(earlier, lost);
   const risks = describeLostOrderers(earlier, lost, named);
   const prepared = await prepareChannels(
     { ...options, lostOption: '--replace', print: console.error, risks },
@@ -261,10 +265,8 @@ async function appendRestartBlocks(
   network: StoppedNetwork,
   options: RestartOptions,
 ): Promise<string> {
-  const [{ survey, further, stopped, named }, { lost, counters, ownKeys, cards }] = [
-    network,
-    options,
-  ];
+  const { survey, further, stopped, named } = network;
+  const { lost, counters, ownKeys, cards } = options;
   // A restore may have undone changes of the members, or of the fault model.
   await recordMembers(survey);
   const joining: JoiningOrderer[] = [];
@@ -334,33 +336,6 @@ async function startMembers(
   for (const { chain } of stopped)
     problems.push(...(await waitUntilVoting(chain.config, chain.members, fetchState)));
   return `${result}, which the administrator has signed. ${problems.join('\n') || 'All orderers are ready.'}`;
-}
-
-/** Starts the members, and waits until they are ready. Stops those that a restore has taken out of the config. */
-async function runMembers(survey: Survey, local: Network, lost: readonly number[]): Promise<void> {
-  const ids = survey.config.consenters.map(({ id }) => id);
-  const supervisor = supervise(local);
-  await supervisor.startListening(ids);
-  await supervisor.stop(local.orderers.filter((id) => !ids.includes(id)));
-  // A new orderer knows that it is a member only when it has copied the restart block, so it is at no dead end before.
-  const fetchState = async (id: number) => ({
-    ...(await supervisor.state(id)),
-    ...(lost.includes(id) && { deadEnd: undefined }),
-  });
-  for (const id of ids) await waitForState(id, () => fetchState(id));
-}
-
-/** An orderer reads its key again when the restart block begins an epoch. Up to b reports of a wrong key may be lies. */
-function requireKeys({ config, installations }: Survey, { lost }: RestartOptions): void {
-  const left = config.consenters.filter(({ id }) => !lost.includes(id));
-  const problems = left.flatMap((member) => {
-    const own = installations.filter(({ id }) => id === member.id);
-    if (own[0] === undefined || own.some((each) => holdsKey(each, member))) return [];
-    return `Orderer ${member.id} lacks its key: ${describeMissingKey(own[0])}.`;
-  });
-  if (problems.length > refusalsMax(config, left.length))
-    throw new Failure('failed', `${problems.join(' ')} Nothing was changed.`);
-  for (const problem of problems) console.error(problem);
 }
 
 /** The new orderer in place of a lost one. */

@@ -43,43 +43,34 @@ export type LocalCopies = {
   readonly recordedConfig?: ChannelConfig | undefined;
 };
 
-export const localRisksOf = (copies: LocalCopies): LocalRisks => ({
-  describe: (point) => describeRisks(copies, point),
-  findAbandonedLedgers: (...args) => findAbandonedLedgers(copies, ...args),
+export const localRisksOf = ({ folders, lost, recordedConfig }: LocalCopies): LocalRisks => ({
+  async describe(point) {
+    const { height } = point;
+    const lines: string[] = [];
+    const later = await findLaterLedger(withReplacedLedgers(folders), point);
+    if (later !== undefined) {
+      const last = later.height - 1;
+      const blocks = last === height ? `block ${last}` : `the blocks ${height} to ${last}`;
+      lines.push(
+        `It abandons ${blocks}, which the ledger in ${later.folder} has. Keep that folder: it may have the only copy.`,
+      );
+    }
+    return [...lines, ...describeUndoneChanges(point, [later?.config, recordedConfig])];
+  },
+  async findAbandonedLedgers(point, acceptedLosses, lostOption) {
+    const problems: string[] = [];
+    for (const { id, consenter, folder } of lost) {
+      if (isLossAccepted(acceptedLosses, consenter)) continue;
+      const later = await findLaterLedger([folder], point);
+      if (later === undefined) continue;
+      const option = consenter === undefined ? '--accept-loss' : `--accept-loss ${consenter}`;
+      problems.push(
+        `Orderer ${id} is named as lost, but has the blocks up to ${later.height - 1} of channel "${point.config.channel}", and the others only those up to ${point.height - 1}. Do not name it with ${lostOption}, or give its blocks up with ${option}.`,
+      );
+    }
+    return problems;
+  },
 });
-
-async function describeRisks(copies: LocalCopies, point: RestartPoint): Promise<string[]> {
-  const { height } = point;
-  const lines: string[] = [];
-  const later = await findLaterLedger(withReplacedLedgers(copies.folders), point);
-  if (later !== undefined) {
-    const last = later.height - 1;
-    const blocks = last === height ? `block ${last}` : `the blocks ${height} to ${last}`;
-    lines.push(
-      `It abandons ${blocks}, which the ledger in ${later.folder} has. Keep that folder: it may have the only copy.`,
-    );
-  }
-  return [...lines, ...describeUndoneChanges(point, [later?.config, copies.recordedConfig])];
-}
-
-async function findAbandonedLedgers(
-  { lost }: LocalCopies,
-  point: RestartPoint,
-  acceptedLosses: AcceptedLosses,
-  lostOption: string,
-): Promise<string[]> {
-  const problems: string[] = [];
-  for (const { id, consenter, folder } of lost) {
-    if (isLossAccepted(acceptedLosses, consenter)) continue;
-    const later = await findLaterLedger([folder], point);
-    if (later === undefined) continue;
-    const option = consenter === undefined ? '--accept-loss' : `--accept-loss ${consenter}`;
-    problems.push(
-      `Orderer ${id} is named as lost, but has the blocks up to ${later.height - 1} of channel "${point.config.channel}", and the others only those up to ${point.height - 1}. Do not name it with ${lostOption}, or give its blocks up with ${option}.`,
-    );
-  }
-  return problems;
-}
 
 /**
  * A ledger on this machine that goes on after the block at which a restart continues: one that a restore has moved

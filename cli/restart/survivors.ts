@@ -1,4 +1,4 @@
-/** Finds the orderers that are left for a restart. Any of them may have the newest block. */
+/** Finds the orderers that are left for a restart, and waits until they vote again. Any of them may have the newest block. */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { exitCodes, Failure, throwFailures } from '../../base/failure.ts';
@@ -6,9 +6,10 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { Member } from '../../orderer/restart/operator/survey-types.ts';
 import { refusalsMax } from '../../orderer/restart/restart-plan.ts';
-import { type Administration, findConsenter } from '../channel/administration.ts';
+import { type Administration, findConsenter, type Survey } from '../channel/administration.ts';
 import { findAdministrator } from '../channel/config-change.ts';
 import { requestFailure } from '../client/connection.ts';
+import { describeMissingKey, holdsKey } from '../client/installations.ts';
 import { findResponders, urlsOf } from '../client/responders.ts';
 import { listChannels } from '../network/channels.ts';
 import { fetchOpening, watchStarts } from '../network/health.ts';
@@ -93,7 +94,10 @@ export async function findSurvivors(administration: Administration, exclusions: 
         continue;
       }
       problem = silent
-        .map((member) => describeSilent(member, urlsOf(member, responders, config)))
+        .map((member) => {
+          const [url] = urlsOf(member, responders, config);
+          return `Orderer ${member.id} does not respond with its key${url ? ` at ${url}` : ''}.`;
+        })
         .join(' ');
       const remedy = describeRemedy(local, lost, silent, survivors);
       const details = problems.map((line) => `\n  ${line}`).join('');
@@ -146,10 +150,6 @@ export async function waitForChannels(
 const isUnreachable = (error: unknown): boolean =>
   (requestFailure(error) as Failure).exitCode === exitCodes.unreachable;
 
-function describeSilent(member: ConsenterEntry, [url]: readonly string[]): string {
-  return `Orderer ${member.id} does not respond with its key${url ? ` at ${url}` : ''}.`;
-}
-
 /** Returns why some of these orderers do not vote after the restart block. Throws a Failure if they are more than may lie. */
 export async function waitUntilVoting(
   config: ChannelConfig,
@@ -166,4 +166,35 @@ export async function waitUntilVoting(
       new Error('The restart block is stored, but too few orderers vote.'),
     ]);
   return failures.map(({ message }) => message);
+}
+
+/** Starts the members, and waits until they are ready. Stops those that a restore has taken out of the config. */
+export async function runMembers(
+  survey: Survey,
+  local: Network,
+  lost: readonly number[],
+): Promise<void> {
+  const ids = survey.config.consenters.map(({ id }) => id);
+  const supervisor = supervise(local);
+  await supervisor.startListening(ids);
+  await supervisor.stop(local.orderers.filter((id) => !ids.includes(id)));
+  // A new orderer knows that it is a member only when it has copied the restart block, so it is at no dead end before.
+  const fetchState = async (id: number) => ({
+    ...(await supervisor.state(id)),
+    ...(lost.includes(id) && { deadEnd: undefined }),
+  });
+  for (const id of ids) await waitForState(id, () => fetchState(id));
+}
+
+/** An orderer reads its key again when the restart block begins an epoch. Up to b reports of a wrong key may be lies. */
+export function requireKeys({ config, installations }: Survey, lost: readonly number[]): void {
+  const left = config.consenters.filter(({ id }) => !lost.includes(id));
+  const problems = left.flatMap((member) => {
+    const own = installations.filter(({ id }) => id === member.id);
+    if (own[0] === undefined || own.some((each) => holdsKey(each, member))) return [];
+    return `Orderer ${member.id} lacks its key: ${describeMissingKey(own[0])}.`;
+  });
+  if (problems.length > refusalsMax(config, left.length))
+    throw new Failure('failed', `${problems.join(' ')} Nothing was changed.`);
+  for (const problem of problems) console.error(problem);
 }
