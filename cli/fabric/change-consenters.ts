@@ -111,12 +111,11 @@ export function addConsenter(
   config: FabricConfig,
   consenter: Omit<FabricConsenter, 'id'> & { readonly id?: number },
 ): ConsenterChange {
-  const { host, port } = consenter;
   const present = config.consenters.find((each) => hasSameAddress(each, consenter));
   if (present !== undefined && !hasSameCertificates(present, consenter)) {
     throw new Failure(
       'rejected',
-      `Orderer ${present.id} has the address ${formatAddress({ host, port })} already. Replace it instead.`,
+      `Orderer ${present.id} has the address ${formatAddress(consenter)} already. Replace it instead.`,
     );
   }
   if (present !== undefined) return {};

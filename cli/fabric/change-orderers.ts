@@ -94,10 +94,7 @@ export function addOrderer(network: FabricNetwork, host?: string): Promise<numbe
 }
 
 /** The number of the next orderer, and the network with its machine. */
-function nextOrderer(
-  network: FabricNetwork,
-  host: string | undefined,
-): { readonly id: number; readonly extended: FabricNetwork } {
+function nextOrderer(network: FabricNetwork, host: string | undefined) {
   const { orderers, hosts } = network;
   if ((hosts === undefined) !== (host === undefined)) {
     throw new Failure(
@@ -112,12 +109,9 @@ function nextOrderer(
   const id = idsUpTo(orderersMax).find((id) =>
     allHosts ? allHosts[id - 1] === host : !orderers.includes(id),
   );
-  if (id === undefined) {
+  if (id === undefined)
     throw new Failure('failed', `A network has at most ${orderersMax} orderers.`);
-  }
-  if (orderers.includes(id)) {
-    throw new Failure('usage', `${host} has an orderer already.`);
-  }
+  if (orderers.includes(id)) throw new Failure('usage', `${host} has an orderer already.`);
   return { id, extended: allHosts ? { ...network, hosts: allHosts } : network };
 }
 
@@ -244,8 +238,7 @@ async function admit(
         ? fetchFabricState(network, id, channel)
         : supervisor.state(id),
     async fetchTip(_, channel = network.channel) {
-      const client = participationClient(network, id);
-      const state = await client.state(channel);
+      const state = await participationClient(network, id).state(channel);
       if (state !== undefined) return state;
       // An orderer of an earlier version has no such state, so its newest block is read by Deliver.
       const { access } = channels.find((each) => each.access.channel === channel)!;
@@ -290,14 +283,10 @@ export async function openChannels(network: FabricNetwork, id = noOrderer): Prom
   for (const name of new Set(lists.flatMap((list) => [...list]))) {
     if (name === network.channel || isDenied(lists.map((list) => list.has(name)))) continue;
     const channel = openChannel(network, id, ready, name);
-    const votes = await askOthers(network, id, async (other) =>
-      hasAll(
-        fabricConfigOfBlock(
-          nodeCrypto,
-          await participationClient(network, other).configBlock(name),
-        ),
-      ),
-    );
+    const votes = await askOthers(network, id, async (other) => {
+      const block = await participationClient(network, other).configBlock(name);
+      return hasAll(fabricConfigOfBlock(nodeCrypto, block));
+    });
     // A liar could also pass off a channel of a few orderers as one of all, to which a new orderer would be added.
     const isDisputed = new Set(votes).size > 1 && !isDenied(votes);
     if (isDisputed ? hasAll(await fetchConfig(channel.access)) : votes.every(Boolean))
@@ -326,9 +315,10 @@ async function askOthers<T>(
     );
     return isAgreed ? grace(lateAnswerMs) : Infinity;
   };
-  const question = { sources, width: sources.length, judge };
   const { answers, errors } = await new Scheduler<number>(systemRuntime).ask({
-    ...question,
+    sources,
+    width: sources.length,
+    judge,
     attempt: ({ source }) => ask(source),
   });
   if (answers.size === 0 && sources.length > 0) throw errors.get(sources[0]!);

@@ -89,14 +89,17 @@ export const ordererTlsRoot = (home: string): string =>
 export const ordererMspFolder = (home: string): string =>
   join(organisationFolder(certificatesFolder(home), ordererOrganisation), 'msp');
 
-export const ordererPort = (network: Endpoints, id: number): number => apiPort(network, id);
+const portAtOffset =
+  (offset: number) =>
+  (network: Endpoints, id: number): number =>
+    apiPort(network, id) + offset;
+export const ordererPort = portAtOffset(0);
 /** The port of `osnadmin`. */
-export const adminPort = (network: Endpoints, id: number): number => apiPort(network, id) + 100;
+export const adminPort = portAtOffset(100);
 /** The port of `/healthz` and `/metrics`. */
-export const operationsPort = (network: Endpoints, id: number): number =>
-  apiPort(network, id) + 200;
+export const operationsPort = portAtOffset(200);
 /** The port of the REST interface, on this machine only. */
-export const restPort = (network: Endpoints, id: number): number => apiPort(network, id) + 300;
+export const restPort = portAtOffset(300);
 /** The address that `$VERBATIM_API` takes. */
 export const restUrl = (network: FabricNetwork, id: number): string =>
   `127.0.0.1:${restPort(network, id)}/channels/${network.channel}`;

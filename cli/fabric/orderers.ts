@@ -163,13 +163,15 @@ export async function fetchFabricState(
     const why = describeFailedChecks(state);
     const failed = state.checks.filter(({ pass }) => !pass);
     const { isRecovering, providers, faultModel, strictBlocks, hardened, counter } = state;
+    const needsCounter = faultModel?.name === 'hybrid';
     return {
       state: isRecovering ? 'recovering' : why ? 'not ready' : 'ready',
       why,
       height,
       providers,
-      lacksCounter: faultModel?.name === 'hybrid' && counter?.isReachable === false,
-      needsConfig: !isRecovering && reachesUnusableCounter(state),
+      lacksCounter: needsCounter && counter?.isReachable === false,
+      // It reaches a counter that the config does not let it use.
+      needsConfig: !isRecovering && needsCounter && isUnusableCounter(counter),
       faultModel,
       strictBlocks,
       hardened,
@@ -186,10 +188,6 @@ export async function fetchFabricState(
     return { state: 'unreachable', why, expiry, deadEnd };
   }
 }
-
-/** True if the orderer needs a counter, and reaches one that the config does not let it use. */
-const reachesUnusableCounter = ({ faultModel, counter }: ChannelState): boolean =>
-  faultModel?.name === 'hybrid' && isUnusableCounter(counter);
 
 /** After a config block or the loss of the primary, no orderer is ready for a moment. */
 const settleTimeoutMs = 10_000;

@@ -64,9 +64,8 @@ export async function createOrganisation(root: string, organisation: Organisatio
     'ca/priv_sk': ca.privateKey,
     [`tlsca/tlsca.${domain}-cert.pem`]: tlsca.certificate,
     'tlsca/priv_sk': tlsca.privateKey,
-    ...prefixed('msp', authorityFiles(domain, ca, tlsca)),
+    ...authorityFiles(domain, ca, tlsca),
   });
-  await mkdir(join(folder, 'msp/admincerts'));
 }
 
 /**
@@ -83,8 +82,12 @@ export async function createIdentity(
 ): Promise<void> {
   const { domain } = organisation;
   const { issueCertificate } = await import('./certificate.ts');
-  const ca = await readAuthority(root, organisation, 'ca');
-  const tlsca = await readAuthority(root, organisation, 'tlsca');
+  const parent = organisationFolder(root, organisation);
+  const readAuthority = async (kind: 'ca' | 'tlsca'): Promise<KeyPair> => ({
+    certificate: await readFile(authorityFile(parent, domain, kind), 'utf8'),
+    privateKey: await readFile(join(parent, kind, 'priv_sk'), 'utf8'),
+  });
+  const [ca, tlsca] = [await readAuthority('ca'), await readAuthority('tlsca')];
   const subject = { commonName: commonName(organisation, role, name) };
   const identity = await issueCertificate(ca, { ...subject, unit: role }, { kind: 'identity' });
   const tlsHosts = isUser(role) ? [] : [...new Set([subject.commonName, name, ...hosts])];
@@ -93,24 +96,11 @@ export async function createIdentity(
   await writeFiles(folder, {
     'msp/keystore/priv_sk': identity.privateKey,
     [`msp/signcerts/${subject.commonName}-cert.pem`]: identity.certificate,
-    ...prefixed('msp', authorityFiles(domain, ca, tlsca)),
+    ...authorityFiles(domain, ca, tlsca),
     'tls/ca.crt': tlsca.certificate,
     [`tls/${side}.crt`]: tls.certificate,
     [`tls/${side}.key`]: tls.privateKey,
   });
-  await mkdir(join(folder, 'msp/admincerts'));
-}
-
-async function readAuthority(
-  root: string,
-  organisation: Organisation,
-  kind: 'ca' | 'tlsca',
-): Promise<KeyPair> {
-  const folder = organisationFolder(root, organisation);
-  return {
-    certificate: await readFile(authorityFile(folder, organisation.domain, kind), 'utf8'),
-    privateKey: await readFile(join(folder, kind, 'priv_sk'), 'utf8'),
-  };
 }
 
 /** The files of an MSP folder that all members of the organisation share. */
@@ -122,19 +112,13 @@ function authorityFiles(domain: string, ca: KeyPair, tlsca: KeyPair): Record<str
     `    OrganizationalUnitIdentifier: ${role}`,
   ]);
   return {
-    [certificate]: ca.certificate,
-    [`tlscacerts/tlsca.${domain}-cert.pem`]: tlsca.certificate,
-    'config.yaml': ['NodeOUs:', '  Enable: true', ...identifiers, ''].join('\n'),
+    [`msp/${certificate}`]: ca.certificate,
+    [`msp/tlscacerts/tlsca.${domain}-cert.pem`]: tlsca.certificate,
+    'msp/config.yaml': ['NodeOUs:', '  Enable: true', ...identifiers, ''].join('\n'),
   };
 }
 
-function prefixed(folder: string, files: Record<string, string>): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(files).map(([name, content]) => [`${folder}/${name}`, content]),
-  );
-}
-
-/** Writes new files. Only their owner can read private keys. */
+/** Writes the new files of an organisation or an identity. Only their owner can read private keys. */
 async function writeFiles(folder: string, files: Record<string, string>): Promise<void> {
   for (const [name, content] of Object.entries(files)) {
     const file = join(folder, name);
@@ -142,4 +126,5 @@ async function writeFiles(folder: string, files: Record<string, string>): Promis
     const mode = content.includes('PRIVATE KEY') ? 0o600 : 0o644;
     await writeFile(file, content, { flag: 'wx', mode });
   }
+  await mkdir(join(folder, 'msp/admincerts'));
 }

@@ -112,8 +112,7 @@ export class ParticipationClient {
 
   /** Undefined if the orderer has not joined the channel. */
   async find(channel: string): Promise<ChannelInfo | undefined> {
-    const response = await this.#getSmall(`/${channel}`);
-    return response.status === 404 ? undefined : this.#parse(response);
+    return this.#parseIfFound(await this.#getSmall(`/${channel}`));
   }
 
   async join(configBlock: Uint8Array): Promise<ChannelInfo> {
@@ -127,8 +126,7 @@ export class ParticipationClient {
 
   /** Undefined if the orderer has not joined the channel, or its version does not report this. */
   async state(channel: string): Promise<ChannelState | undefined> {
-    const response = await this.#getSmall(`/${channel}/restart`);
-    return response.status === 404 ? undefined : this.#parse(response);
+    return this.#parseIfFound(await this.#getSmall(`/${channel}/restart`));
   }
 
   /** Returns the restart block with this orderer's signature added. Empty: a new one, with these counters. Version 0.4 ignores `signs`. */
@@ -154,8 +152,9 @@ export class ParticipationClient {
 
   /** Undefined if the orderer has not joined the channel, or has version 0.4 or earlier. */
   async takeRestartStep(channel: string, file: Uint8Array): Promise<RestartAnswerJson | undefined> {
-    const response = await this.#send('POST', `/${channel}/restart/steps`, { name: 'step', file });
-    return response.status === 404 ? undefined : this.#parse(response);
+    return this.#parseIfFound(
+      await this.#send('POST', `/${channel}/restart/steps`, { name: 'step', file }),
+    );
   }
 
   /** The blocks that follow from the orderer's journal, and that its ledger lacks. */
@@ -193,6 +192,10 @@ export class ParticipationClient {
 
   async scrub(channel: string, step: number): Promise<ScrubStepJson> {
     return this.#parse(await this.#send('POST', `/${channel}/scrub?step=${step}`, noFile));
+  }
+
+  #parseIfFound<Json>(response: Response): Json | undefined {
+    return response.status === 404 ? undefined : this.#parse(response);
   }
 
   #parse<Json>(response: Response): Json {
@@ -234,12 +237,12 @@ export class ParticipationClient {
       maxResponseSize: responseBytesMax,
     });
     try {
-      const target = {
+      const { statusCode, body } = await client.request({
         method,
         path: `/participation/v1/channels${path}`,
         signal: AbortSignal.timeout(timeoutMs),
-      };
-      const { statusCode, body } = await client.request({ ...target, body: upload ? form : null });
+        body: upload ? form : null,
+      });
       return { status: statusCode, body: Buffer.from(await body.arrayBuffer()) };
     } catch (error) {
       const reason =
