@@ -93,15 +93,17 @@ export async function withRunningCounters<Member extends CounterHolder>(
   members: readonly Member[],
   orderers: readonly CounterSource[],
 ): Promise<Member[]> {
-  const results = await Promise.allSettled(
-    members.map(async (member) => {
-      const orderer = orderers.find(({ id }) => id === member.id);
-      if (orderer === undefined) return member;
-      return { ...member, counter: await requireRunningCounter(orderer, member.counter!) };
-    }),
+  const checks = members.map(async (member) => {
+    const orderer = orderers.find(({ id }) => id === member.id);
+    if (orderer === undefined) return member;
+    return { ...member, counter: await requireRunningCounter(orderer, member.counter!) };
+  });
+  throwFailures(
+    (await Promise.allSettled(checks)).flatMap((each) =>
+      each.status === 'rejected' ? each.reason : [],
+    ),
   );
-  throwFailures(results.flatMap((result) => (result.status === 'rejected' ? result.reason : [])));
-  return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+  return Promise.all(checks);
 }
 
 /**

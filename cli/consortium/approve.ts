@@ -108,7 +108,8 @@ function checkCards({ terms }: Review, key: string, cardFile: string | undefined
 }
 
 /** Only this server knows that the key of its card belongs to an orderer of another network. */
-function requireInstallable({ effects, chains, terms }: Review, home = networkHome()): void {
+function requireInstallable({ effects, chains, terms }: Review): void {
+  const home = networkHome();
   const card = findOwnCard(home);
   if (
     card === undefined ||

@@ -24,7 +24,7 @@ export async function fetchConfigs(
   wanted?: readonly string[],
   urls: readonly string[] = networkUrls(),
 ): Promise<VerifiedConfig[]> {
-  const first = await fetchConfig(urls, undefined);
+  const first = await fetchConfig(urls);
   const listed = first.consortium?.channels;
   const names =
     listed?.map(({ name }) => name) ??
@@ -34,7 +34,7 @@ export async function fetchConfigs(
   const configs = [first];
   for (const [index, name] of names.entries()) {
     if (wanted?.includes(name) === false) continue;
-    const config = await fetchConfig(urls, name);
+    const config = await fetchConfig(channelUrls(urls, name));
     if (listed && !equalBytes(listed[index]!.genesis, genesisOf(config).hash))
       throw new Failure('unverified', `The orderers show another channel ${name} than is listed.`);
     configs.push(config);
@@ -42,11 +42,7 @@ export async function fetchConfigs(
   return configs;
 }
 
-async function fetchConfig(
-  orderers: readonly string[],
-  channel: string | undefined,
-): Promise<VerifiedConfig> {
-  const urls = channelUrls(orderers, channel);
+async function fetchConfig(urls: readonly string[]): Promise<VerifiedConfig> {
   const { config, doubt } = await confirmChain(urls).catch(() => confirmChain(urls, surveyOptions));
   if (doubt !== undefined) warnUnconfirmed(doubt);
   return config;

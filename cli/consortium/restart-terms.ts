@@ -65,14 +65,13 @@ export function draftRestart(
     history: config.history,
     challenges: members.map(({ state }) => processOf(state)).join(),
   }));
-  const content = {
+  const terms = encodeMessage('RestartTerms', {
     expiresMs,
     cards: cards.map(({ bytes }) => bytes),
     channels,
     nonce: nonceFor(configs),
-  };
+  });
   const chains = configs.map((config) => configsUpTo(config).map(({ bytes }) => bytes));
-  const terms = encodeMessage('RestartTerms', content);
   return { kind: 'restart', terms, chains, approvals: [], parts: [] };
 }
 

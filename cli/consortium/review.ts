@@ -88,15 +88,8 @@ function findEffect(terms: Terms, part: ChannelTerms, chains: readonly Chain[]):
   const chain = chains.find(({ config }) => config.channel === part.channel);
   if (chain === undefined) throw refusal(`it lacks the configs of the channel ${part.channel}`);
   const made = findConfigOf(terms, chain.config);
-  if (made !== undefined)
-    return { part, chain, before: made.previous, after: made, isInForce: true };
-  return {
-    part,
-    chain,
-    before: chain.config,
-    after: requireNext(chain.config, terms),
-    isInForce: false,
-  };
+  const after = made ?? requireNext(chain.config, terms);
+  return { part, chain, before: made ? made.previous : chain.config, after, isInForce: !!made };
 }
 
 /** The config that these terms would make of this one. Throws a Failure if they do not apply to it. */

@@ -147,21 +147,19 @@ export function exitReasonIn(folder: string): string {
   } catch (error) {
     return `The orderer cannot write to its folder: ${(error as Error).message}.`;
   }
-  const lines = readLogEnd(folder, exitReasonBytesMax).trimEnd().split('\n');
+  const lines = readLogEnd(folder).trimEnd().split('\n');
   const entries = lines.findLastIndex((line) => line.startsWith('{')) + 1;
   return lines.slice(entries).slice(-10).join('\n');
 }
 
 /** Empty if the orderer was never started; the error if the log cannot be read. */
-function readLogEnd(folder: string, bytesMax: number): string {
+function readLogEnd(folder: string): string {
   let file: number | undefined;
   try {
     file = openSync(logFileIn(folder), 'r');
-    const [end, start] = [
-      Buffer.allocUnsafe(bytesMax),
-      Math.max(0, fstatSync(file).size - bytesMax),
-    ];
-    return end.toString('utf8', 0, readSync(file, end, 0, bytesMax, start));
+    const end = Buffer.allocUnsafe(exitReasonBytesMax);
+    const position = Math.max(0, fstatSync(file).size - end.length);
+    return end.toString('utf8', 0, readSync(file, end, { position }));
   } catch (error) {
     return errorCode(error) === 'ENOENT' ? '' : (error as Error).message;
   } finally {

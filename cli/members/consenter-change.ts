@@ -27,13 +27,11 @@ export function memberChannels(
 ): MemberChannel<ConsenterEntry>[] {
   const others = survey.responders.filter((found) => !isStopping || found.id !== id);
   const urls = others.length > 0 ? others.map(({ url }) => url) : survey.urls;
-  return accessToAll({ ...survey, urls }, further).map((access) => {
-    return {
-      ...restChain(access.name, access.urls),
-      check: (entry) => checkChange(access, createChange(id, entry), isStopping ? id : undefined),
-      change: (entry) => changeConfig(access, createChange(id, entry)),
-    };
-  });
+  return accessToAll({ ...survey, urls }, further).map((access) => ({
+    ...restChain(access.name, access.urls),
+    check: (entry) => checkChange(access, createChange(id, entry), isStopping ? id : undefined),
+    change: (entry) => changeConfig(access, createChange(id, entry)),
+  }));
 }
 
 /** The chain at these base URLs of a channel, as the light client confirms it. */

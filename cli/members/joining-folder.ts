@@ -169,7 +169,8 @@ export function findUnfinished(
 /** Undefined if the folder is not that of a joining orderer, or its key is no longer known. */
 export function readJoining(folder: string, id: number): JoiningOrderer | undefined {
   if (!existsSync(joiningFile(folder))) return undefined;
-  const { publicKey, ...record } = readRecord(joiningFile(folder));
+  const { publicKey, ...record }: JoiningRecord =
+    attempt(() => JSON.parse(readFileSync(joiningFile(folder), 'utf8'))) ?? {};
   const keyFile = ordererKeyFile(folder);
   const identity = existsSync(keyFile) ? loadIdentity(keyFile).publicKeyPem : publicKey;
   if (identity === undefined) return undefined;
@@ -192,10 +193,6 @@ export function readJoining(folder: string, id: number): JoiningOrderer | undefi
       fallback: transport.fallback?.[id],
     },
   };
-}
-
-function readRecord(file: string): JoiningRecord {
-  return attempt(() => JSON.parse(readFileSync(file, 'utf8'))) ?? {};
 }
 
 export function endJoining({ folder }: JoiningOrderer): void {

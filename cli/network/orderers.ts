@@ -1,7 +1,7 @@
 /** What the supervisor needs to know about REST orderers: their program, and their state. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { type HealthJson, isUnusableCounter } from '../../api/formats/json-types.ts';
+import { isUnusableCounter } from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
 import { reasonOf } from '../../client/request.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
@@ -94,6 +94,10 @@ export async function fetchChannelState(
   if (health.status === 'pass') return { state: 'ready', why, height };
   const { history, consenter, counter, quorum, recovering } = health.checks;
   const isRecovering = recovering?.status === 'fail';
+  const lacksCounter = counter?.status === 'fail';
+  // It may reach a counter that the config does not let it use.
+  const cluster =
+    lacksCounter && !isRecovering ? await fetchCluster(url).catch(() => undefined) : undefined;
   let deadEnd: string | undefined;
   if (isJoining && consenter?.status === 'fail')
     deadEnd = `Orderer ${id} is not in the channel config yet, because \`verbatim network replace ${id}\` was interrupted. Run it again.`;
@@ -105,16 +109,10 @@ export async function fetchChannelState(
     height,
     ...openingOf(health),
     deadEnd,
-    lacksCounter: counter?.status === 'fail',
-    needsConfig: !isRecovering && (await reachesUnusableCounter(url, health)),
+    lacksCounter,
+    needsConfig: isUnusableCounter(cluster?.counter),
     needsRestart: quorum?.needsRestart === true,
   };
-}
-
-/** True if the orderer with this health needs a counter, and reaches one that the config does not let it use. */
-async function reachesUnusableCounter(url: string, { checks }: HealthJson): Promise<boolean> {
-  if (checks['counter']?.status !== 'fail') return false;
-  return isUnusableCounter((await fetchCluster(url).catch(() => undefined))?.counter);
 }
 
 function unreachableState(url: string, id: number, reason: string): OrdererState {

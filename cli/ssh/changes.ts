@@ -102,11 +102,11 @@ export async function joinBySsh(
     );
   // The machine has lost the key of an interrupted command, so that command begins again.
   if (unfinished && key !== earlierKey) keepOldFolder(unfinished.folder);
-  const others = config.consenters.flatMap((each) => (each.id === id ? [] : each.id));
   return joinOrderer(survey, { ...typed, ownKey: key, ...(counter && { counter }) }, replacedId, {
     async start(joining) {
       await installAt(home, orderer, config.consenters);
-      if (kind !== 'add' || typed.fallback !== undefined) await announce(home, joining, others);
+      if (kind !== 'add' || typed.fallback !== undefined)
+        await announce(home, joining, config.consenters);
     },
     async record() {
       await retirePredecessor(home, id, { destination, key });
@@ -186,12 +186,7 @@ export async function restartBySsh(
   }
   const survivors = config.consenters.filter(({ id }) => !lost.includes(id));
   const joining = lost.map((id) => findJoining(id)!);
-  for (const each of joining)
-    await announce(
-      home,
-      each,
-      survivors.map(({ id }) => id),
-    );
+  for (const each of joining) await announce(home, each, survivors);
   await onEach(orderers, async (orderer) => {
     await installAt(home, orderer, [...survivors, ...joining.map(({ member }) => member)]);
     for (const name of findAddedChannels(home))
@@ -264,17 +259,17 @@ function requireAnnounceable(
   }
 }
 
-/** Changes the settings that name the orderer on the machines of `others`. A machine that is down does not stop the change. */
+/** Changes the settings that name the orderer on the machines of the other `consenters`. A machine that is down does not stop the change. */
 async function announce(
   home: string,
   { member, addresses, hasNewAddress }: JoiningOrderer,
-  others: readonly number[],
+  consenters: ChannelConfig['consenters'],
 ): Promise<void> {
   if (hasNewAddress === false) return;
   const { ssh } = openNetwork(home);
   const request = { kind: 'address', orderer: member.id, addresses } as const;
   await onEach(
-    others.flatMap((id) => ssh?.[id] ?? []),
+    consenters.filter(({ id }) => id !== member.id).flatMap(({ id }) => ssh?.[id] ?? []),
     (each) => ask(each, home, request),
   ).catch(({ message }: Error) =>
     console.error(

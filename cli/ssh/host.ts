@@ -80,9 +80,9 @@ export async function serve(message: Message) {
       return { publicKey: key.publicKeyPem };
     }
     case 'files':
-      return asOwner(unitHome, () => writeFiles(message.files));
+      return writeFiles(message.files);
     case 'start':
-      await asOwner(unitHome, () => writeFiles(message.files));
+      await writeFiles(message.files);
       return start(folder);
     case 'address':
       return asOwner(folder, () => updateOverrides(folder, message.orderer, message.addresses));
@@ -187,15 +187,16 @@ async function install(request: InstallRequest): Promise<void> {
     if (existsSync(nextTlsKeyFile)) await rename(nextTlsKeyFile, tls.keyFile);
     await writeDurably(tls.certificateFile, certificate);
   });
-  await asOwner(unitHome, () => writeFiles(request.files));
+  await writeFiles(request.files);
   await asOwner(folder, () => writeDurably(introductionFile(folder), formatIntroduction({ urls })));
   await start(folder);
 }
 
-async function writeFiles(files: SharedFiles): Promise<void> {
-  for (const name of sharedNames)
-    if (files[name] !== undefined) await writeSecret(join(unitHome, name), files[name]);
-}
+const writeFiles = (files: SharedFiles): Promise<void> =>
+  asOwner(unitHome, async () => {
+    for (const name of sharedNames)
+      if (files[name] !== undefined) await writeSecret(join(unitHome, name), files[name]);
+  });
 
 async function start(folder: string): Promise<void> {
   await startOrderer(folder, true);

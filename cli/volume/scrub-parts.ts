@@ -41,15 +41,20 @@ export type ScrubbedPart = {
   ) => Promise<Omit<ScrubResult, 'blocks'> & { readonly blocks?: number }>;
 };
 
-const requestLimits = { timeoutMs: 30_000, bytesMax: 16 << 20 } as const;
+const stepRequest = { type: 'application/octet-stream', timeoutMs: 30_000, bytesMax: 16 << 20 };
 /** Blocks that are read in parallel. */
 const concurrentReads = 16;
 const startRemedy =
   'start this orderer and repeat the command, so that it repairs blocks and trees';
 
-const filesPart = (name: string, damage: readonly Damage[]): ScrubbedPart => ({
+const filesPart = (
+  name: string,
+  damage: readonly Damage[],
+  repaired: readonly Damage[] = [],
+): ScrubbedPart => ({
   name,
   async scrub(onMessage) {
+    for (const each of repaired) onMessage(`${describeDamage(each)}. It was repaired`);
     for (const each of damage) onMessage(describeDamage(each));
     return { damaged: damage.length };
   },
@@ -158,13 +163,8 @@ const scrubRunning = (take: TakeStep, onMessage: OnMessage) =>
 
 export async function partsOfRunningFabric(client: ParticipationClient): Promise<ScrubbedPart[]> {
   const { channels, damage, repaired } = await client.beginScrub();
-  const files = filesPart('keys and settings', damage);
-  const scrub: ScrubbedPart['scrub'] = (onMessage) => {
-    for (const each of repaired) onMessage(`${describeDamage(each)}. It was repaired`);
-    return files.scrub(onMessage);
-  };
   return [
-    { ...files, scrub },
+    filesPart('keys and settings', damage, repaired),
     ...channels.map((name) => ({
       name: `channel ${name}`,
       scrub: (onMessage: OnMessage) => scrubRunning((step) => client.scrub(name, step), onMessage),
@@ -186,13 +186,8 @@ export async function partsOfRunning(url: string): Promise<ScrubbedPart[]> {
 }
 
 async function scrubAt(url: string, onMessage: OnMessage): Promise<ScrubResult> {
-  const take = async (step: number): Promise<ScrubStepJson> => {
-    const options = {
-      type: 'application/octet-stream',
-      ...requestLimits,
-    };
-    return parseJson((await fetchBody(`${url}/v1/scrub?step=${step}`, options)).body);
-  };
+  const take = async (step: number): Promise<ScrubStepJson> =>
+    parseJson((await fetchBody(`${url}/v1/scrub?step=${step}`, stepRequest)).body);
   try {
     return await scrubRunning(take, onMessage);
   } catch (error) {
