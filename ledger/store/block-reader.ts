@@ -18,12 +18,6 @@ export function createBlockReader(
   const damageCallbacks = new Set<(number: BlockNumber, why: string) => void>();
   index.onMissingBlock = (number) => void readUnindexed(number).catch(onFatal);
 
-  function onDamage(callback: (number: BlockNumber, why: string) => void): () => void {
-    damageCallbacks.add(callback);
-    void readAllUnindexed();
-    return () => damageCallbacks.delete(callback);
-  }
-
   /** Reports the damaged blocks that are missing from the index, since no look-up would read them. */
   async function readAllUnindexed(): Promise<void> {
     for (const number of index.missingBlocks) {
@@ -116,22 +110,6 @@ export function createBlockReader(
     return blocks;
   }
 
-  async function blocksInto(
-    from: BlockNumber,
-    countMax: number,
-    buffer: Uint8Array,
-  ): Promise<Uint8Array[]> {
-    const to = Math.min(from + countMax, store.durableHeight);
-    const isOnDisk = from >= store.oldest && from < to && !store.recent.has(from);
-    const entries = isOnDisk ? await chain.entriesInto(from, to, buffer) : [];
-    const blocks = intactBlocks(crypto, entries);
-    const areIntact = blocks.length > 0 && blocks.length === entries.length;
-    if (areIntact) return blocks;
-    const copies = await readBlocks(from, countMax, buffer.length / 2);
-    const isLastLarge = copies.length > 1 && copies.at(-1)!.length > buffer.length / 2;
-    return isLastLarge ? copies.slice(0, -1) : copies;
-  }
-
   async function readConsecutive(
     from: BlockNumber,
     to: BlockNumber,
@@ -148,35 +126,50 @@ export function createBlockReader(
     return found.kind === 'block' ? [found.bytes] : [];
   }
 
-  async function scrub(
-    progress: (number: BlockNumber, damage: string | undefined) => void,
-    from = 0,
-    countMax = Number.POSITIVE_INFINITY,
-  ): Promise<{ blocks: number; damaged: number }> {
-    await chain.closeReadFiles();
-    const kept = [...store.kept].filter((number) => number >= from).sort((a, b) => a - b);
-    const first = Math.max(from, store.oldest);
-    const blocks = Math.min(countMax, kept.length + Math.max(0, store.height - first));
-    let damaged = 0;
-    const check = async (row: number) => {
-      const number = kept[row] ?? first + row - kept.length;
-      let damage: string | undefined;
-      const found = store.waiting.has(number)
-        ? undefined
-        : await readFromDisk(number, (why) => (damage = why));
-      if (found?.kind === 'damaged') damaged += 1;
-      return { number, damage };
-    };
-    for (let row = 0; row < blocks; row += concurrentChecks) {
-      const length = Math.min(concurrentChecks, blocks - row);
-      const results = await Promise.all(Array.from({ length }, (_, i) => check(row + i)));
-      for (const { number, damage } of results) progress(number, damage);
-    }
-    return { blocks, damaged };
-  }
+  return {
+    onDamage(callback) {
+      damageCallbacks.add(callback);
+      void readAllUnindexed();
+      return () => damageCallbacks.delete(callback);
+    },
 
-  const peekBlock = (number: BlockNumber): Uint8Array | undefined =>
-    number < store.height ? store.recent.peek(number) : undefined;
+    block: readBlock,
+    peekBlock: (number) => (number < store.height ? store.recent.peek(number) : undefined),
+    blocks: readBlocks,
 
-  return { onDamage, block: readBlock, peekBlock, blocks: readBlocks, blocksInto, scrub };
+    async blocksInto(from, countMax, buffer) {
+      const to = Math.min(from + countMax, store.durableHeight);
+      const isOnDisk = from >= store.oldest && from < to && !store.recent.has(from);
+      const entries = isOnDisk ? await chain.entriesInto(from, to, buffer) : [];
+      const blocks = intactBlocks(crypto, entries);
+      const areIntact = blocks.length > 0 && blocks.length === entries.length;
+      if (areIntact) return blocks;
+      const copies = await readBlocks(from, countMax, buffer.length / 2);
+      const isLastLarge = copies.length > 1 && copies.at(-1)!.length > buffer.length / 2;
+      return isLastLarge ? copies.slice(0, -1) : copies;
+    },
+
+    async scrub(progress, from = 0, countMax = Number.POSITIVE_INFINITY) {
+      await chain.closeReadFiles();
+      const kept = [...store.kept].filter((number) => number >= from).sort((a, b) => a - b);
+      const first = Math.max(from, store.oldest);
+      const blocks = Math.min(countMax, kept.length + Math.max(0, store.height - first));
+      let damaged = 0;
+      const check = async (row: number) => {
+        const number = kept[row] ?? first + row - kept.length;
+        let damage: string | undefined;
+        const found = store.waiting.has(number)
+          ? undefined
+          : await readFromDisk(number, (why) => (damage = why));
+        if (found?.kind === 'damaged') damaged += 1;
+        return { number, damage };
+      };
+      for (let row = 0; row < blocks; row += concurrentChecks) {
+        const length = Math.min(concurrentChecks, blocks - row);
+        const results = await Promise.all(Array.from({ length }, (_, i) => check(row + i)));
+        for (const { number, damage } of results) progress(number, damage);
+      }
+      return { blocks, damaged };
+    },
+  };
 }

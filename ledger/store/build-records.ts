@@ -47,37 +47,26 @@ export type Target = {
   readonly end?: Pick<Head, 'height' | 'hash'>;
 };
 
-type OpenRecords = { readonly records: RecordDatabase; readonly range: StoredRange };
-
 const blocksPerWrite = 256;
 const bytesPerWrite = 8 << 20;
 
-/** Opens the database, and builds it again if it is damaged or does not belong to the files. */
-export async function openRecords(sources: RecordSources, target: Target): Promise<OpenRecords> {
-  try {
-    return await completeRecords(sources, target, false);
-  } catch (error) {
-    if (!(error instanceof DamagedDatabaseError)) throw error;
-    return rebuildRecords(sources, target, error);
-  }
-}
-
-export function rebuildRecords(
+/**
+ * Opens the database, and builds it again if it is damaged or does not belong to the files. With `damage`, which the
+ * caller has found, it does that at once. Damage to a new database is an error.
+ */
+export async function openRecords(
   sources: RecordSources,
   target: Target,
-  { message }: DamagedDatabaseError,
-): Promise<OpenRecords> {
-  sources.onNote(`the database is damaged (${message}): rebuilding it from the files of blocks`);
-  return completeRecords(sources, target, true);
-}
-
-async function completeRecords(
-  sources: RecordSources,
-  target: Target,
-  isCleared: boolean,
-): Promise<OpenRecords> {
-  const records = new RecordDatabase(await sources.openDatabase(isCleared), sources.crypto);
+  damage?: DamagedDatabaseError,
+): Promise<{ readonly records: RecordDatabase; readonly range: StoredRange }> {
+  const isCleared = damage !== undefined;
+  if (isCleared)
+    sources.onNote(
+      `the database is damaged (${damage.message}): rebuilding it from the files of blocks`,
+    );
+  let records: RecordDatabase | undefined;
   try {
+    records = new RecordDatabase(await sources.openDatabase(isCleared), sources.crypto);
     await records.load();
     const range = target.range ?? (await restoreRange(sources, records));
     await checkAgainstFiles(records, sources.files, range);
@@ -85,8 +74,9 @@ async function completeRecords(
     await addMissingRecords(records, sources, range, target);
     return { records, range };
   } catch (error) {
-    await records.close();
-    throw error;
+    await records?.close();
+    if (isCleared || !(error instanceof DamagedDatabaseError)) throw error;
+    return openRecords(sources, target, error);
   }
 }
 

@@ -1,4 +1,5 @@
 /** Derives from the bytes of a block what the database stores about it. */
+import { oncePerObject } from '../../base/per-object.ts';
 import { parseRawDataBlock } from '../block.ts';
 import { type BlockRecord, readSignedValue } from '../block-record.ts';
 import { findCreators } from '../bulk/block-creators.ts';
@@ -73,15 +74,8 @@ function listsOfAll({ sha256 }: Crypto, creators: readonly Uint8Array[]): readon
   return lists.length === 1 ? lists[0]! : [...new Set(lists.flat())];
 }
 
-/** The lists of the creators that `describeCreator` remembers. */
-const knownLists = new WeakMap<Creator, readonly string[]>();
-
-function listsOf(creator: Creator): readonly string[] {
-  const known = knownLists.get(creator);
-  if (known !== undefined) return known;
-  const { fingerprint, mspId } = creator;
+/** Computed once for each creator that `describeCreator` remembers. */
+const listsOf = oncePerObject(({ fingerprint, mspId }: Creator): readonly string[] => {
   const isListed = Buffer.byteLength(mspId) <= mspIdBytesMax;
-  const lists = [listOf({ fingerprint }), isListed ? listOf({ mspId }) : unlisted];
-  knownLists.set(creator, lists);
-  return lists;
-}
+  return [listOf({ fingerprint }), isListed ? listOf({ mspId }) : unlisted];
+});

@@ -8,7 +8,7 @@ import pLimit from 'p-limit';
 import type { BlockRecord } from '../block-record.ts';
 import type { Damage, PruningPoint } from '../store-interface.ts';
 import type { BlockNumber, Digest } from '../types.ts';
-import { openRecords, type RecordSources, rebuildRecords } from './build-records.ts';
+import { openRecords, type RecordSources } from './build-records.ts';
 import { fileNames } from './file-names.ts';
 import { isStored, markNamesOf, type StoredRange, writePruningMarks } from './pruning-marks.ts';
 import { readEntries, readEntriesInto, readShortIds } from './read-entries.ts';
@@ -89,7 +89,7 @@ export class DiskChain {
     await this.#records.close();
     const { end, range } = this;
     const target = { range, durableHeight: end.height, end };
-    this.#records = (await rebuildRecords(this.#options, target, damage)).records;
+    this.#records = (await openRecords(this.#options, target, damage)).records;
     this.#rebuilding = undefined;
   }
 

@@ -90,9 +90,9 @@ export async function openStore(options: StoreOptions): Promise<Store> {
 }
 
 /** Reports the first step of each task at once, and later ones at intervals. */
-function throttleProgress(onNote: (note: string) => void) {
+function throttleProgress(onNote: (note: string) => void): OnProgress {
   let last = { task: '', timeMs: 0 };
-  return (task: string, done: number, total: number): void => {
+  return (task, done, total) => {
     const timeMs = performance.now();
     if (task === last.task && timeMs < last.timeMs + progressIntervalMs) return;
     last = { task, timeMs };

@@ -19,15 +19,7 @@ import { DamagedDatabaseError } from './record-keys.ts';
 import { type Entry, hasValidChecksum, isValidSummary } from './segment-entry.ts';
 import { guardNames } from './version-guards.ts';
 
-export type EarlierDatabase = {
-  /** The number after that of the newest block. */
-  height(): Promise<BlockNumber>;
-  /** The numbers of all blocks, ascending. */
-  numbers(): Promise<BlockNumber[]>;
-  /** The intact blocks among [from, to). */
-  entries(from: BlockNumber, to: BlockNumber): Promise<Entry[]>;
-  close(): Promise<void>;
-};
+export type EarlierDatabase = NonNullable<Awaited<ReturnType<typeof openEarlierDatabase>>>;
 
 const isLog = (name: string): boolean => /^\d+\.log$/.test(name);
 const hasData = (names: readonly string[]): boolean => names.some((n) => isTable(n) || isLog(n));
@@ -38,10 +30,7 @@ export function hasBlocksInLevel(names: readonly string[]): boolean {
 }
 
 /** Undefined if the folder has no database. `chooseScratch` names a new folder for the copy. */
-export async function openEarlierDatabase(
-  folder: Folder,
-  chooseScratch: () => Promise<string>,
-): Promise<EarlierDatabase | undefined> {
+export async function openEarlierDatabase(folder: Folder, chooseScratch: () => Promise<string>) {
   const names = await folder.list();
   if (!hasData(names)) return undefined;
   const scratch = await chooseScratch();
@@ -83,12 +72,15 @@ export async function openEarlierDatabase(
     return entry && hasValidChecksum(entry) ? [entry] : [];
   };
   return {
+    /** The number after that of the newest block. */
     async height() {
       const [last] = await level.keys({ reverse: true, limit: 1 }).all();
       return last === undefined ? 0 : numberIn(last) + 1;
     },
+    /** The numbers of all blocks, ascending. */
     numbers: async () => [...new Set((await level.keys().all()).map(numberIn))],
-    entries: async (from, to) =>
+    /** The intact blocks among [from, to). */
+    entries: async (from: BlockNumber, to: BlockNumber) =>
       (await Promise.all(Array.from({ length: to - from }, (_, i) => readEntry(from + i)))).flat(),
     close: () => level.close(),
   };

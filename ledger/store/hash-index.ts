@@ -183,27 +183,23 @@ export class HashIndex {
 
   /** The blocks that may contain the envelope, ascending: nearly always one or none. */
   async find(envelopeId: Uint8Array): Promise<BlockNumber[]> {
+    const key = entryKey(envelopeId);
+    const runs = [...this.#runs, ...this.#repairedRuns].filter(({ filter }) =>
+      filter.has(key.high, key.low),
+    );
     try {
-      return await this.#find(envelopeId);
+      // All searches start before any result is awaited: a run that is merged in the meantime
+      // finishes its reads before it closes.
+      const found = await Promise.all(runs.map((run) => run.find(key)));
+      return found
+        .flat()
+        .filter((number) => number >= this.#oldest)
+        .sort((a, b) => a - b);
     } catch (error) {
       if (!(error instanceof DamagedRunError)) throw error;
       await this.#repair(error);
       return this.find(envelopeId);
     }
-  }
-
-  async #find(envelopeId: Uint8Array): Promise<BlockNumber[]> {
-    const key = entryKey(envelopeId);
-    const runs = [...this.#runs, ...this.#repairedRuns].filter(({ filter }) =>
-      filter.has(key.high, key.low),
-    );
-    // All searches start before any result is awaited: a run that is merged in the meantime
-    // finishes its reads before it closes.
-    const found = await Promise.all(runs.map((run) => run.find(key)));
-    return found
-      .flat()
-      .filter((number) => number >= this.#oldest)
-      .sort((a, b) => a - b);
   }
 
   /** See `Store.mayHave`. */

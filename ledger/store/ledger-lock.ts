@@ -28,13 +28,9 @@ export async function completeLock(ledger: Folder): Promise<void> {
     const release = await takeSecondLock(ledger);
     await release();
   }
-  await linkLockFiles(ledger);
-}
-
-/** A file system without links only lacks this protection. */
-async function linkLockFiles(ledger: Folder): Promise<void> {
   const [own, earlier] = lockFiles.map((name) => join(ledger.path, name)) as [string, string];
   await rm(earlier, { force: true });
+  // A file system without links only lacks this protection.
   await link(own, earlier).catch(() => {});
 }
 

@@ -43,8 +43,11 @@ export function selectRunsToMerge(runs: readonly Run[]): readonly Run[] {
   return selected;
 }
 
-/** Merges consecutive runs into a file in `folder`. Undefined if `signal` was aborted. */
-export function mergeRuns(
+/**
+ * Merges consecutive runs into a file in `folder`, in the format of `file-run.ts`. Undefined if `signal` was aborted. The
+ * file has a temporary name until it is complete and durable, so a crash cannot leave a partial run.
+ */
+export async function mergeRuns(
   folder: Folder,
   runs: readonly Run[],
   signal: AbortSignal,
@@ -53,7 +56,24 @@ export function mergeRuns(
   const isComplete = runs.every((run) => run.isComplete);
   const size = { from: runs[0]!.from, to: runs.at(-1)!.to, entries, isComplete };
   const windows = runs.map((run) => new Window(run, size));
-  return writeRun(folder, size, (filter) => readMerged(windows, filter, signal), signal);
+  const name = runName(size);
+  await folder.remove(`${name}.new`);
+  const file = await folder.open(`${name}.new`, 'wx+');
+  let run: FileRun | undefined;
+  try {
+    const summary = createSummary(size);
+    await writePages(file, summary, readMerged(windows, summary.filter, signal));
+    if (signal.aborted) return undefined;
+    const bytes = new Uint8Array(summary.words.buffer);
+    summary.words[summary.words.length - 1] = crc32(bytes.subarray(0, -4));
+    await file.write(8 * size.entries, bytes);
+    await file.sync();
+    await folder.rename(`${name}.new`, name);
+    run = new FileRun(folder, name, file, summary);
+    return run;
+  } finally {
+    if (run === undefined) await file.close().then(() => folder.remove(`${name}.new`));
+  }
 }
 
 /**
@@ -139,39 +159,6 @@ class Window {
 
 /** Number of pages in one write. */
 const pagesPerWrite = 64;
-
-/**
- * Writes a run in the format of `file-run.ts`. The file has a temporary name until it is complete and durable, so a
- * crash cannot leave a partial run.
- *
- * `readParts` yields all entries, sorted, and adds them to the filter. It may end early if `signal` is
- * aborted; then there is no run.
- */
-async function writeRun(
-  folder: Folder,
-  size: RunSize,
-  readParts: (filter: BloomFilter) => AsyncIterable<Uint32Array>,
-  signal: AbortSignal,
-): Promise<FileRun | undefined> {
-  const name = runName(size);
-  await folder.remove(`${name}.new`);
-  const file = await folder.open(`${name}.new`, 'wx+');
-  let run: FileRun | undefined;
-  try {
-    const summary = createSummary(size);
-    await writePages(file, summary, readParts(summary.filter));
-    if (signal.aborted) return undefined;
-    const bytes = new Uint8Array(summary.words.buffer);
-    summary.words[summary.words.length - 1] = crc32(bytes.subarray(0, -4));
-    await file.write(8 * size.entries, bytes);
-    await file.sync();
-    await folder.rename(`${name}.new`, name);
-    run = new FileRun(folder, name, file, summary);
-    return run;
-  } finally {
-    if (run === undefined) await file.close().then(() => folder.remove(`${name}.new`));
-  }
-}
 
 /** Also fills the checksums and the fences of the summary. */
 async function writePages(

@@ -40,24 +40,19 @@ export const listOf = (name: CreatorName): string =>
     : `creator/${name.fingerprint}`;
 
 /** The value of a block that no file had intact when the database was rebuilt. */
-export type LostBlockValue = {
-  readonly number: BlockNumber;
-  readonly timeMs: number;
-  /** The lists of creators in which the block stands. */
-  readonly lists: readonly string[];
+type LostBlockValue = Pick<StoredBlockValue, 'number' | 'timeMs' | 'lists'> & {
   readonly place?: undefined;
 };
 
-export type StoredBlockValue = Omit<LostBlockValue, 'place'> & {
-  readonly hash: Digest;
+export type StoredBlockValue = Omit<BlockRecord, 'header' | 'metadata'> & {
   readonly previousHash: string;
   readonly dataHash: string;
   /** The first metadata slot and the others, in base64. */
   readonly certificate: string;
   readonly otherMetadata: readonly string[];
-  readonly count: number;
-  readonly size: number;
   readonly place: EntryPlace;
+  /** The lists of creators in which the block stands. */
+  readonly lists: readonly string[];
 };
 
 export type BlockValue = LostBlockValue | StoredBlockValue;
