@@ -25,6 +25,7 @@ import type { FabricConsenter } from '../fabric/values.ts';
 import { type FaultModelName, faultModelOf } from '../fault-model.ts';
 import { empty } from '../protobuf.ts';
 import { encodeMessage } from '../protobuf-messages.ts';
+import type { EnvelopeOptions } from './approval.ts';
 import { encodeFirstBlock } from './genesis.ts';
 
 export type Address = { readonly host: string; readonly port: number };
@@ -37,8 +38,8 @@ type ChannelOrganisation = {
   readonly msp: Uint8Array;
 };
 
-export type ChannelOptions = {
-  readonly channel: string;
+/** The `nonce` gives two channels with the same name different chains. */
+export type ChannelOptions = EnvelopeOptions & {
   /**
    * The oldest peers that can join. Peers of version 3 know the consenters of a BFT channel. For
    * those of version 2.5, the channel looks like one of a Raft network whose blocks need the
@@ -57,9 +58,6 @@ export type ChannelOptions = {
   readonly hardened?: boolean;
   /** Default: `byzantine`. In `hybrid`, each consenter has a counter. */
   readonly faultModel?: FaultModelName | undefined;
-  readonly timestampMs: number;
-  /** 24 random bytes, which give two channels with the same name different chains. */
-  readonly nonce: Uint8Array;
 };
 
 const metaPolicies = {

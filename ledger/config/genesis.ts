@@ -10,27 +10,18 @@ import { portableCrypto } from '../crypto/portable.ts';
 import { encodePayload, headerTypes } from '../envelope.ts';
 import { bytesField, empty, messageField } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
-import { type ChannelConfig, channelConfig } from './config.ts';
-import { encodeConfig } from './encode-config.ts';
-import type { ConsenterEntry } from './membership.ts';
+import type { EnvelopeOptions } from './approval.ts';
+import { channelConfig } from './config.ts';
+import { type ConfigContent, encodeConfig } from './encode-config.ts';
 import { type ChannelSettings, completeSettings } from './settings.ts';
 
-export type GenesisOptions = {
-  readonly channel: ChannelConfig['channel'];
-  readonly consenters: readonly ConsenterEntry[];
-  /** msp.SerializedIdentity of each writer. */
-  readonly writers: 'anyone' | readonly Uint8Array[];
-  /**
-   * msp.SerializedIdentity of each administrator. More than half of them must approve a config
-   * change.
-   */
-  readonly administrators: readonly Uint8Array[];
-  readonly spares?: ChannelConfig['spares'];
-  readonly settings?: Partial<Omit<ChannelSettings, 'writers'>>;
-  readonly timestampMs: number;
-  /** 24 random bytes, which give two channels with the same name different chains. */
-  readonly nonce: Uint8Array;
-};
+/** The `nonce` gives two channels with the same name different chains. */
+export type GenesisOptions = EnvelopeOptions &
+  Pick<ConfigContent, 'consenters' | 'administrators' | 'spares'> & {
+    /** msp.SerializedIdentity of each writer. */
+    readonly writers: 'anyone' | readonly Uint8Array[];
+    readonly settings?: Partial<Omit<ChannelSettings, 'writers'>>;
+  };
 
 /** Creates the bytes of block 0. Throws an Error if the options do not make a valid config. */
 export function makeGenesis(options: GenesisOptions): Uint8Array {
@@ -51,7 +42,7 @@ export function makeGenesis(options: GenesisOptions): Uint8Array {
 
 /** Block 0 with this common.Config. Fabric's tools give its channel header the `version` 1. */
 export function encodeFirstBlock(
-  { channel, timestampMs, nonce }: Pick<GenesisOptions, 'channel' | 'timestampMs' | 'nonce'>,
+  { channel, timestampMs, nonce }: EnvelopeOptions,
   config: Uint8Array,
   version = 0,
 ): Uint8Array {

@@ -160,7 +160,7 @@ export function isRestartApproved(
   approval: Uint8Array,
 ): boolean {
   const bytes = approvedBytes(crypto, block, challenge);
-  return restartSignerSet(crypto, config).members.some(({ key }) => key.verify(bytes, approval));
+  return countApprovers(crypto, config, bytes, [approval]).count > 0;
 }
 
 function approvedBytes({ sha256 }: Crypto, { header }: Block, challenge: Uint8Array): Uint8Array {

@@ -3,9 +3,11 @@
  * applications. The errors are Fabric's.
  */
 
+import { oncePerObject } from '../../base/per-object.ts';
 import { ByteCache } from '../byte-cache.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { equalBytes, toUtf8 } from '../protobuf.ts';
+import type { Fields } from '../protobuf-messages.ts';
 import {
   type Capabilities,
   hasAccessControlLists,
@@ -16,27 +18,16 @@ import {
 import { type ConfigGroup, emptyGroup, mapValues } from './config-tree.ts';
 import { formatDuration, readDuration } from './duration.ts';
 import { ConfigError, inContext, parseMessage } from './message.ts';
-import { type Msp, type MspLevel, readMsp } from './msp/msp.ts';
-import {
-  applicationOrganizationValues,
-  applicationValues,
-  channelValues,
-  ordererOrganizationValues,
-  ordererValues,
-  readValues,
-} from './values.ts';
+import { type Msp, type MspLevel, MspManager, readMsp } from './msp/msp.ts';
+import { readValues, valueReaders } from './values.ts';
 
-/** By the names of their groups. */
-type Organizations<Organization> = ReadonlyMap<string, Organization>;
-
-export type OrdererConfig = ReturnType<typeof readOrderer>;
-
-export type ChannelGroup = ReturnType<typeof readChannelGroup>;
+/** Reads the organisation of the group with this name. `bytes`: msp.MSPConfig */
+type DefineMsp = (group: string, bytes: Uint8Array) => Msp;
 
 export function readChannelGroup(crypto: Crypto, channel: ConfigGroup) {
   checkCapabilityOrder(channel);
   return inContext('initializing channelconfig failed', () => {
-    const values = readValues(channel, channelValues);
+    const values = readValues(channel, valueReaders.channel);
     const { Capabilities: capabilities, HashingAlgorithm: algorithm, OrdererAddresses } = values;
     if (algorithm !== 'SHA256' && algorithm !== 'SHA3_256') {
       throw new ConfigError(`Unknown hashing algorithm type: ${algorithm}`);
@@ -52,7 +43,18 @@ export function readChannelGroup(crypto: Crypto, channel: ConfigGroup) {
       const error = 'global OrdererAddresses are not allowed with V3_0 capability';
       throw new ConfigError(`${error}, use org specific addresses only`);
     }
-    const msps = new MspReader(crypto, mspLevel(capabilities));
+    // One organisation can be in several groups, with the same definition.
+    const definitions = new Map<string, { bytes: Uint8Array; msp: Msp }>();
+    const defineMsp: DefineMsp = (group, bytes) => {
+      const msp = readMspOnce(crypto, bytes, mspLevel(capabilities));
+      if (msp.id === '') throw new ConfigError(`MSP for org ${group} has empty MSP ID`);
+      const definition = definitions.get(msp.id) ?? { bytes, msp };
+      if (!equalBytes(definition.bytes, bytes)) {
+        throw new ConfigError(`Attempted to define two different versions of MSP: ${msp.id}`);
+      }
+      definitions.set(msp.id, definition);
+      return definition.msp;
+    };
     const readGroup = <Result>(name: string, read: (group: ConfigGroup) => Result) => {
       const group = channel.groups.get(name);
       const context = `could not create channel ${name} sub-group config`;
@@ -63,9 +65,10 @@ export function readChannelGroup(crypto: Crypto, channel: ConfigGroup) {
     if (unknown !== undefined) throw new ConfigError(`Disallowed channel group: ${unknown}`);
     return {
       capabilities,
-      msps,
-      applications: readGroup('Application', (group) => readApplications(group, msps)),
-      orderer: readGroup('Orderer', (group) => readOrderer(group, msps, capabilities)),
+      applications: readGroup('Application', (group) => readApplications(group, defineMsp)),
+      orderer: readGroup('Orderer', (group) => readOrderer(group, defineMsp, capabilities)),
+      // Only now are all organisations defined.
+      msps: new MspManager([...definitions.values()].map(({ msp }) => msp)),
       /** Consortiums exist only in system channels, which Fabric 3 does not have. */
       hasConsortiums: channel.groups.has('Consortiums'),
     };
@@ -87,18 +90,18 @@ function checkCapabilityOrder({ groups, values }: ConfigGroup): void {
   }
 }
 
-function readApplications(group: ConfigGroup, msps: MspReader): Organizations<Msp> {
-  const values = readValues(group, applicationValues);
+function readApplications(group: ConfigGroup, defineMsp: DefineMsp) {
+  const values = readValues(group, valueReaders.application);
   if (group.values.has('ACLs') && !hasAccessControlLists(values.Capabilities)) {
     throw new ConfigError('ACLs may not be specified without the required capability');
   }
   return readOrganizations(group, 'ApplicationOrg', (name, organization) =>
-    msps.read(name, readValues(organization, applicationOrganizationValues).MSP),
+    defineMsp(name, readValues(organization, valueReaders.applicationOrganization).MSP),
   );
 }
 
-function readOrderer(group: ConfigGroup, msps: MspReader, channel: Capabilities) {
-  const values = readValues(group, ordererValues);
+function readOrderer(group: ConfigGroup, defineMsp: DefineMsp, channel: Capabilities) {
+  const values = readValues(group, valueReaders.orderer);
   checkBatchSize(values.BatchSize);
   const batchTimeoutMs = readBatchTimeout(values.BatchTimeout);
   const organizations = readOrganizations(group, 'OrdererOrg', (name, organization) => {
@@ -106,8 +109,8 @@ function readOrderer(group: ConfigGroup, msps: MspReader, channel: Capabilities)
       const error = `Orderer Org ${name} cannot contain endpoints value`;
       throw new ConfigError(`${error} until V1_4_2+ capabilities have been enabled`);
     }
-    const { MSP, Endpoints } = readValues(organization, ordererOrganizationValues);
-    return { msp: msps.read(name, MSP), endpoints: Endpoints };
+    const { MSP, Endpoints } = readValues(organization, valueReaders.ordererOrganization);
+    return { msp: defineMsp(name, MSP), endpoints: Endpoints };
   });
   const missing = [...organizations].filter(([, { endpoints }]) => endpoints.length === 0);
   if (hasConsenterIds(channel) && missing.length > 0) {
@@ -124,20 +127,23 @@ function readOrderer(group: ConfigGroup, msps: MspReader, channel: Capabilities)
   };
 }
 
+/** By the names of their groups. */
 function readOrganizations<Organization>(
   { groups }: ConfigGroup,
   kind: string,
   read: (name: string, group: ConfigGroup) => Organization,
-): Organizations<Organization> {
+) {
   return mapValues(groups, (group, name) => {
     if (group.groups.size > 0) throw new ConfigError(`${kind} config does not allow sub-groups`);
     return read(name, group);
   });
 }
 
-type BatchSize = ReturnType<typeof ordererValues.BatchSize>;
-
-function checkBatchSize({ maxMessageCount, absoluteMaxBytes, preferredMaxBytes }: BatchSize): void {
+function checkBatchSize({
+  maxMessageCount,
+  absoluteMaxBytes,
+  preferredMaxBytes,
+}: Fields<'BatchSize'>): void {
   const attempt = 'Attempted to set the batch size';
   for (const [name, value] of [
     ['max message count', maxMessageCount],
@@ -162,64 +168,29 @@ function readBatchTimeout(text: string): number {
   return Number((duration + 999_999n) / 1_000_000n);
 }
 
-type Definition = { readonly bytes: Uint8Array; readonly msp: Msp };
-
 /** By the hash of level and definition. A usual definition has 5 kB. */
-const caches = new WeakMap<Crypto, ByteCache<Msp, () => Msp>>();
+const cacheOf = oncePerObject(
+  (_: Crypto) => new ByteCache({ entriesMax: 256 }, (_, read: () => Msp) => read()),
+);
 const cachedBytesMax = 65_536;
 
-/**
- * The organisations of a channel config. One organisation can be in several groups, with the same definition. Reading one
- * takes milliseconds, so the configs and channels that have it share the result.
- */
-class MspReader {
-  readonly #crypto: Crypto;
-  readonly #level: MspLevel;
-  readonly #byId = new Map<string, Definition>();
-
-  constructor(crypto: Crypto, level: MspLevel) {
-    this.#crypto = crypto;
-    this.#level = level;
-  }
-
-  /** Each organisation once. */
-  get msps(): readonly Msp[] {
-    return [...this.#byId.values()].map(({ msp }) => msp);
-  }
-
-  /** Reads the organisation of a group. `bytes`: msp.MSPConfig */
-  read(group: string, bytes: Uint8Array): Msp {
-    const msp = bytes.length > cachedBytesMax ? this.#define(bytes) : this.#defineOnce(bytes);
-    if (msp.id === '') throw new ConfigError(`MSP for org ${group} has empty MSP ID`);
-    const definition = this.#byId.get(msp.id) ?? { bytes, msp };
-    if (!equalBytes(definition.bytes, bytes)) {
-      throw new ConfigError(`Attempted to define two different versions of MSP: ${msp.id}`);
-    }
-    this.#byId.set(msp.id, definition);
-    return definition.msp;
-  }
-
-  #defineOnce(bytes: Uint8Array): Msp {
-    const cache =
-      caches.get(this.#crypto) ??
-      new ByteCache({ entriesMax: 256 }, (_, define: () => Msp) => define());
-    caches.set(this.#crypto, cache);
-    const key = this.#crypto.sha256(toUtf8(`${this.#level} `), bytes);
-    // A copy, so that the cache does not keep the whole config.
-    return cache.get(key, () => this.#define(Uint8Array.from(bytes)));
-  }
-
-  #define(bytes: Uint8Array): Msp {
-    const { type, config } = parseMessage('MSPConfig', bytes);
+/** `bytes`: msp.MSPConfig. Reading it takes milliseconds, so the configs and channels that have it share the result. */
+function readMspOnce(crypto: Crypto, bytes: Uint8Array, level: MspLevel): Msp {
+  const read = (definition: Uint8Array): Msp => {
+    const { type, config } = parseMessage('MSPConfig', definition);
     if (type === 0) {
       // Peers read all fields, also those that have no effect here.
       const context = 'setting up the MSP manager failed: failed unmarshalling fabric msp config';
       inContext(context, () => parseMessage('FabricMSPConfig', config));
     }
     try {
-      return readMsp(this.#crypto, bytes, this.#level);
+      return readMsp(crypto, definition, level);
     } catch (error) {
       throw new ConfigError((error as Error).message);
     }
-  }
+  };
+  if (bytes.length > cachedBytesMax) return read(bytes);
+  const key = crypto.sha256(toUtf8(`${level} `), bytes);
+  // A copy, so that the cache does not keep the whole config.
+  return cacheOf(crypto).get(key, () => read(Uint8Array.from(bytes)));
 }

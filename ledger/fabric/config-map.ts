@@ -34,31 +34,20 @@ const keyOf = (kind: Kind, path: readonly string[], name: string) =>
 /** Throws if a name is invalid. */
 export function mapConfig(root: ConfigGroup): ConfigMap {
   const map = new Map<string, ConfigElement>();
-  addGroup(map, [], rootGroup, root);
+  function add(kind: Kind, path: readonly string[], name: string, item: Items[Kind]): void {
+    const error = nameError(name);
+    if (error !== undefined) {
+      throw new ConfigError(`illegal characters in key: ${prefixes[kind]}: ${error}`);
+    }
+    map.set(keyOf(kind, path, name), { kind, path, name, item });
+    if (!('groups' in item)) return;
+    const inner = [...path, name];
+    for (const [key, group] of item.groups) add('group', inner, key, group);
+    for (const [key, value] of item.values) add('value', inner, key, value);
+    for (const [key, policy] of item.policies) add('policy', inner, key, policy);
+  }
+  add('group', [], rootGroup, root);
   return map;
-}
-
-function addGroup(
-  map: Map<string, ConfigElement>,
-  path: readonly string[],
-  name: string,
-  group: ConfigGroup,
-): void {
-  add(map, { kind: 'group', path, name, item: group });
-  const inner = [...path, name];
-  for (const [key, item] of group.groups) addGroup(map, inner, key, item);
-  for (const [key, item] of group.values) add(map, { kind: 'value', path: inner, name: key, item });
-  for (const [key, item] of group.policies) {
-    add(map, { kind: 'policy', path: inner, name: key, item });
-  }
-}
-
-function add(map: Map<string, ConfigElement>, element: ConfigElement): void {
-  const error = nameError(element.name);
-  if (error !== undefined) {
-    throw new ConfigError(`illegal characters in key: ${prefixes[element.kind]}: ${error}`);
-  }
-  map.set(keyOf(element.kind, element.path, element.name), element);
 }
 
 /** The error of a name of an element or of a policy; undefined if it is valid. */
@@ -84,36 +73,21 @@ export function channelNameError(name: string): string | undefined {
 export function buildConfig(map: ConfigMap): ConfigGroup {
   // Channels of Fabric 1.0 have elements without a policy, which no update could change.
   const modPolicy = map.has(keyOf('value', [rootGroup, 'Orderer'], 'Capabilities')) ? 'Admins' : '';
-  return buildGroup(map, [], rootGroup, modPolicy);
-}
-
-function buildGroup(
-  map: ConfigMap,
-  path: readonly string[],
-  name: string,
-  defaultModPolicy: string,
-): ConfigGroup {
-  const group = find(map, 'group', path, name);
-  const inner = [...path, name];
-  const withModPolicy = <Item extends { readonly modPolicy: string }>(item: Item): Item =>
-    item.modPolicy === '' ? { ...item, modPolicy: defaultModPolicy } : item;
-  return withModPolicy({
-    version: group.version,
-    groups: mapValues(group.groups, (_, key) => buildGroup(map, inner, key, defaultModPolicy)),
-    values: mapValues(group.values, (_, key) => withModPolicy(find(map, 'value', inner, key))),
-    policies: mapValues(group.policies, (_, key) => withModPolicy(find(map, 'policy', inner, key))),
-    modPolicy: group.modPolicy,
-  });
-}
-
-function find<Of extends Kind>(
-  map: ConfigMap,
-  kind: Of,
-  path: readonly string[],
-  name: string,
-): Items[Of] {
-  const key = keyOf(kind, path, name);
-  const element = map.get(key);
-  if (element === undefined) throw new ConfigError(`missing ${kind} at path: ${key}`);
-  return element.item as Items[Of];
+  function find<Of extends Kind>(kind: Of, path: readonly string[], name: string): Items[Of] {
+    const key = keyOf(kind, path, name);
+    const item = map.get(key)?.item as Items[Of] | undefined;
+    if (item === undefined) throw new ConfigError(`missing ${kind} at path: ${key}`);
+    return item.modPolicy === '' ? { ...item, modPolicy } : item;
+  }
+  function buildGroup(path: readonly string[], name: string): ConfigGroup {
+    const group = find('group', path, name);
+    const inner = [...path, name];
+    return {
+      ...group,
+      groups: mapValues(group.groups, (_, key) => buildGroup(inner, key)),
+      values: mapValues(group.values, (_, key) => find('value', inner, key)),
+      policies: mapValues(group.policies, (_, key) => find('policy', inner, key)),
+    };
+  }
+  return buildGroup([], rootGroup);
 }

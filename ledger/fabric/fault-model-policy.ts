@@ -52,7 +52,8 @@ export const suitsTypeBft = ({ n, quorum }: FaultModel): boolean =>
 type Consensus = { readonly type: string; readonly metadata: Uint8Array };
 
 /**
- * `orderers`: the value of that name. In `hybrid`, each consenter gets the counter that the policy lists.
+ * The consenters are `orderers`, the value of that name, or those of a Raft channel (`readRaftConsenters`), numbered
+ * from 1. In `hybrid`, each consenter gets the counter that the policy lists.
  *
  * `faultModelError` says why the policy cannot take effect; the model is `byzantine` then. Verbatim's orderers refuse
  * such a config. Fabric's own accept it, so it must stay readable in the history of a chain.
@@ -71,7 +72,7 @@ export function readMembership(
       ? readRaftConsenters(channelGroup, consensus.metadata, name)
       : orderers;
   const faultModel = faultModelOf(name, listed.length);
-  const consenters = listed.map((consenter, position) => {
+  const consenters: readonly FabricConsenter[] = listed.map((consenter, position) => {
     const counter = counters[position];
     return counter ? { ...consenter, counter } : consenter;
   });

@@ -4,7 +4,7 @@
  */
 
 import { equalBytes } from '../protobuf.ts';
-import { checkBftOptions } from './bft-options.ts';
+import { checkBftOptions } from './bft.ts';
 import { hasMaintenanceMode } from './capabilities.ts';
 import type { FabricConfig } from './config.ts';
 import { openConfigUpdate, parseConfigUpdate } from './envelopes.ts';

@@ -33,7 +33,28 @@ export function readSignaturePolicy(msps: MspManager, bytes: Uint8Array) {
     throw new ConfigError(`${expected}, but version was ${version}`);
   }
   if (rule === undefined) throw new ConfigError('Empty policy element');
-  const root = readRule(rule, principals, 1, { rules: 0 });
+  let ruleCount = 0;
+  function readRule(bytes: Uint8Array, level: number): Rule {
+    ruleCount++;
+    if (ruleCount > rulesMax || level > levelsMax) {
+      throw new ConfigError(`a policy has at most ${rulesMax} rules in ${levelsMax} levels`);
+    }
+    const message = new Message(bytes);
+    if (message.has(proto.SignaturePolicy.signedBy) === message.has(proto.SignaturePolicy.nOutOf))
+      throw new ConfigError('Unknown type: <nil>:<nil>');
+    if (message.has(proto.SignaturePolicy.signedBy)) {
+      const index = message.int32(proto.SignaturePolicy.signedBy);
+      const principal = principals[index];
+      if (principal !== undefined) return { kind: 'signedBy', principal };
+      const found = `requested ${index}, but identities length is ${principals.length}`;
+      throw new ConfigError(`identity index out of range, ${found}`);
+    }
+    const nOutOf = new Message(message.bytes(proto.SignaturePolicy.nOutOf));
+    const rules = nOutOf.repeated(proto.NOutOf.rules).map((rule) => readRule(rule, level + 1));
+    return { kind: 'nOutOf', count: nOutOf.int32(proto.NOutOf.n), rules };
+  }
+
+  const root = readRule(rule, 1);
   return {
     /** Undefined if the identities satisfy the policy, else the reason. */
     evaluate({ identities }: { readonly identities: readonly Identity[] }): string | undefined {
@@ -47,33 +68,6 @@ export function readSignaturePolicy(msps: MspManager, bytes: Uint8Array) {
 function isSatisfiable(rule: Rule): boolean {
   if (rule.kind === 'signedBy') return rule.principal.mayExist();
   return rule.rules.filter(isSatisfiable).length >= rule.count;
-}
-
-function readRule(
-  bytes: Uint8Array,
-  principals: readonly Principal[],
-  level: number,
-  count: { rules: number },
-): Rule {
-  count.rules++;
-  if (count.rules > rulesMax || level > levelsMax) {
-    throw new ConfigError(`a policy has at most ${rulesMax} rules in ${levelsMax} levels`);
-  }
-  const message = new Message(bytes);
-  if (message.has(proto.SignaturePolicy.signedBy) === message.has(proto.SignaturePolicy.nOutOf))
-    throw new ConfigError('Unknown type: <nil>:<nil>');
-  if (message.has(proto.SignaturePolicy.signedBy)) {
-    const index = message.int32(proto.SignaturePolicy.signedBy);
-    const principal = principals[index];
-    if (principal !== undefined) return { kind: 'signedBy', principal };
-    const found = `requested ${index}, but identities length is ${principals.length}`;
-    throw new ConfigError(`identity index out of range, ${found}`);
-  }
-  const nOutOf = new Message(message.bytes(proto.SignaturePolicy.nOutOf));
-  const rules = nOutOf
-    .repeated(proto.NOutOf.rules)
-    .map((rule) => readRule(rule, principals, level + 1, count));
-  return { kind: 'nOutOf', count: nOutOf.int32(proto.NOutOf.n), rules };
 }
 
 /** Marks the identities that it assigns in `used`. */

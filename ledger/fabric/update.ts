@@ -8,6 +8,7 @@ import type { CounterEntry } from '../counters.ts';
 import type { Crypto, Signer } from '../crypto-interface.ts';
 import {
   encodeEnvelope,
+  type Headers,
   headerTypes,
   parseEnvelope,
   parseHeaders,
@@ -18,7 +19,7 @@ import { proto } from '../protobuf-fields.ts';
 import { applyUpdate } from './authorise.ts';
 import { checkBftConfig, checkBftOperation } from './bft.ts';
 import { hasConsenterIds, hasOrganizationEndpoints } from './capabilities.ts';
-import { accessPolicy, FabricConfig } from './config.ts';
+import { accessPolicy, type FabricConfig, loadFabricConfig } from './config.ts';
 import {
   encodeConfig,
   equalConfigs,
@@ -88,7 +89,7 @@ export function proposeUpdate(
 
 function computeNext(crypto: Crypto, current: FabricConfig, updateEnvelope: Uint8Array) {
   const config = encodeConfig(applyUpdate(current, updateEnvelope));
-  const next = new FabricConfig(crypto, current.channel, config, { isUpdate: true });
+  const next = loadFabricConfig(crypto, current.channel, config, { isUpdate: true });
   checkTransition(current, next);
   if (current.consensus.type === 'etcdraft') {
     inContext('consensus metadata update for channel config update is invalid', () =>
@@ -118,19 +119,14 @@ function rejection(status: UpdateFailure['status'], error: unknown): UpdateFailu
   return { kind: 'rejected', status, why: error.message };
 }
 
-type WrapOptions = {
-  readonly channel: string;
+/** `nonce`: 24 random bytes. `creator`: the orderer. */
+type WrapOptions = Pick<Headers, 'channel' | 'timestampMs' | 'nonce' | 'creator'> & {
   /** common.Config, as `proposeUpdate` returned it. */
   readonly config: Uint8Array;
   /** The envelope of type CONFIG_UPDATE that leads to it. */
   readonly lastUpdate: Uint8Array;
   /** The counters in force under it, in the fault model `hybrid`. */
   readonly counters?: readonly CounterEntry[];
-  readonly timestampMs: number;
-  /** 24 random bytes. */
-  readonly nonce: Uint8Array;
-  /** msp.SerializedIdentity of the orderer. */
-  readonly creator: Uint8Array;
   readonly signer: Signer;
 };
 

@@ -37,42 +37,41 @@ export type FabricConsenter = Fields<'Consenter'> & {
   readonly counter?: CounterEntry | undefined;
 };
 
-export const channelValues = {
-  HashingAlgorithm: (value) => parseMessage('HashingAlgorithm', value).name,
-  BlockDataHashingStructure: (value) => parseMessage('BlockDataHashingStructure', value).width,
-  OrdererAddresses: readAddresses,
-  Orderers: readConsenters,
-  Consortium: (value) => parseMessage('Consortium', value),
-  Capabilities: readCapabilities,
-} satisfies Readers;
-
-export const ordererValues = {
-  ConsensusType: readConsensusType,
-  BatchSize: (value) => parseMessage('BatchSize', value),
-  BatchTimeout: (value) => parseMessage('BatchTimeout', value).timeout,
-  KafkaBrokers: readAddresses,
-  ChannelRestrictions: (value) => parseMessage('ChannelRestrictions', value),
-  Orderers: readConsenters,
-  Capabilities: readCapabilities,
-} satisfies Readers;
+/** The values that each kind of group may have. */
+export const valueReaders = {
+  channel: {
+    HashingAlgorithm: (value) => parseMessage('HashingAlgorithm', value).name,
+    BlockDataHashingStructure: (value) => parseMessage('BlockDataHashingStructure', value).width,
+    OrdererAddresses: readAddresses,
+    Orderers: readConsenters,
+    Consortium: (value) => parseMessage('Consortium', value),
+    Capabilities: readCapabilities,
+  },
+  orderer: {
+    ConsensusType: readConsensusType,
+    BatchSize: (value) => parseMessage('BatchSize', value),
+    BatchTimeout: (value) => parseMessage('BatchTimeout', value).timeout,
+    KafkaBrokers: readAddresses,
+    ChannelRestrictions: (value) => parseMessage('ChannelRestrictions', value),
+    Orderers: readConsenters,
+    Capabilities: readCapabilities,
+  },
+  ordererOrganization: { MSP: readMspConfig, Endpoints: readAddresses },
+  application: {
+    ACLs: (value) => parseMessage('ACLs', value),
+    Capabilities: readCapabilities,
+  },
+  applicationOrganization: {
+    MSP: readMspConfig,
+    AnchorPeers: (value) => parseMessage('AnchorPeers', value),
+  },
+} satisfies Record<string, Readers>;
 
 /** msp.MSPConfig, whose content `msp/` reads. */
 function readMspConfig(value: Uint8Array): Uint8Array {
   parseMessage('MSPConfig', value);
   return value;
 }
-
-export const ordererOrganizationValues = { MSP: readMspConfig, Endpoints: readAddresses };
-
-export const applicationValues = {
-  ACLs: (value) => parseMessage('ACLs', value),
-  Capabilities: readCapabilities,
-} satisfies Readers;
-
-export const applicationOrganizationValues = {
-  MSP: readMspConfig,
-  AnchorPeers: (value) => parseMessage('AnchorPeers', value),
-} satisfies Readers;
 
 function readConsensusType(value: Uint8Array) {
   const consensus = parseMessage('ConsensusType', value);

@@ -52,19 +52,7 @@ const contentBytesMax: Partial<Record<keyof typeof subjectBytes, number>> = {
 const blockStatementBytesMax = 16_384;
 export type StatementKind = keyof typeof subjectBytes | 'block' | 'report';
 
-export type ParsedStatement = {
-  readonly kind: StatementKind;
-  /**
-   * Header hash of the config block in force. For a block it is the previous hash, and for a report the
-   * digest of the counter's epoch.
-   */
-  readonly chain: string;
-  /** Kind, chain and subject. A correct orderer never signs two contents for the same subject. */
-  readonly subject: string;
-  readonly content: string;
-  /** Of a block: the header that names the signer, and by its nonce the epoch. */
-  readonly signerHeader: Uint8Array | undefined;
-};
+export type ParsedStatement = Readonly<NonNullable<ReturnType<typeof parseStatement>>>;
 
 const hashBytes = 32;
 /** First byte of the kinds in `subjectBytes`. Blocks, the most frequent kind, begin with another. */
@@ -121,7 +109,7 @@ export function locateStatement(signed: Uint8Array): StatementLayout | undefined
 }
 
 /** Parses signed bytes; undefined if they are not a statement of an orderer or a counter. */
-export function parseStatement(signed: Uint8Array): ParsedStatement | undefined {
+export function parseStatement(signed: Uint8Array) {
   const layout = locateStatement(signed);
   if (layout === undefined) return undefined;
   const { kind, subjectAt, subjectEnd, contentAt } = layout;
@@ -130,9 +118,15 @@ export function parseStatement(signed: Uint8Array): ParsedStatement | undefined 
   const text = (from: number, to?: number): string => toHex(signed.subarray(from, to));
   return {
     kind,
+    /**
+     * Header hash of the config block in force. For a block it is the previous hash, and for a report the
+     * digest of the counter's epoch.
+     */
     chain: text(subjectAt, subjectAt + hashBytes),
+    /** Kind, chain and subject. A correct orderer never signs two contents for the same subject. */
     subject: `${kind} ${text(subjectAt, subjectEnd)}`,
     content: text(contentAt),
+    /** Of a block: the header that names the signer, and by its nonce the epoch. */
     signerHeader,
   };
 }

@@ -49,11 +49,8 @@ export class CertificateAuthorities {
       roots: distinct(this.#authorities.roots.map(sanitize)),
       intermediates: distinct(this.#authorities.intermediates.map(sanitize)),
     };
-    const { roots: knownRoots, intermediates: knownIntermediates } = this.#authorities;
-    checkAuthorities([...knownRoots, ...knownIntermediates], (certificate) =>
-      this.#caError(certificate),
-    );
-    this.#internalNodes = knownIntermediates.flatMap((certificate) =>
+    this.#check(this.#authorities);
+    this.#internalNodes = this.#authorities.intermediates.flatMap((certificate) =>
       orThrow(this.#uniqueChain(certificate)).slice(1),
     );
   }
@@ -131,13 +128,27 @@ export class CertificateAuthorities {
 
   /** Throws if a TLS authority is invalid. They have chains of their own. */
   checkTlsAuthorities(roots: readonly Uint8Array[], intermediates: readonly Uint8Array[]): void {
-    const authorities = parseAuthorities(this.#crypto, roots, intermediates);
-    checkAuthorities([...authorities.roots, ...authorities.intermediates], (certificate) =>
-      this.#caError(certificate, authorities),
-    );
+    this.#check(parseAuthorities(this.#crypto, roots, intermediates));
   }
 
-  #caError(certificate: X509Certificate, authorities = this.#authorities): string | undefined {
+  /** Throws unless each of these certificates may be an authority, and has a valid chain among them. */
+  #check(authorities: Authorities): void {
+    for (const certificate of [...authorities.roots, ...authorities.intermediates]) {
+      const { extensions, serial } = certificate;
+      const serialHex = serial.replace(/^0+(?=.)/, '');
+      if (!extensions.basicConstraints?.isCa)
+        throw new Error(`CA Certificate did not have the CA attribute, (SN: ${serialHex})`);
+      if (extensions.subjectKeyId === undefined)
+        throw new Error(
+          `CA Certificate problem with Subject Key Identifier extension, (SN: ${serialHex}): subjectKeyIdentifier not found in certificate`,
+        );
+      const reason = this.#caError(certificate, authorities);
+      if (reason !== undefined)
+        throw new Error(`CA Certificate is not valid, (SN: ${BigInt(`0x${serial}`)}): ${reason}`);
+    }
+  }
+
+  #caError(certificate: X509Certificate, authorities: Authorities): string | undefined {
     const chain = this.#uniqueChain(certificate, authorities);
     if (typeof chain === 'string') return `could not obtain certification chain: ${chain}`;
     return chain.length === 1 ? undefined : this.revocationError(chain);
@@ -179,25 +190,6 @@ function isNameUnconstrained([certificate, ...issuers]: Chain): boolean {
   );
 }
 
-function checkAuthorities(
-  certificates: readonly X509Certificate[],
-  errorOf: (certificate: X509Certificate) => string | undefined,
-): void {
-  for (const certificate of certificates) {
-    const { extensions, serial } = certificate;
-    const serialHex = serial.replace(/^0+(?=.)/, '');
-    if (!extensions.basicConstraints?.isCa)
-      throw new Error(`CA Certificate did not have the CA attribute, (SN: ${serialHex})`);
-    if (extensions.subjectKeyId === undefined)
-      throw new Error(
-        `CA Certificate problem with Subject Key Identifier extension, (SN: ${serialHex}): subjectKeyIdentifier not found in certificate`,
-      );
-    const reason = errorOf(certificate);
-    if (reason !== undefined)
-      throw new Error(`CA Certificate is not valid, (SN: ${BigInt(`0x${serial}`)}): ${reason}`);
-  }
-}
-
 /** Longer texts are rejected. A certificate may have text around it. */
 const pemBytesMax = 262_144;
 
@@ -232,7 +224,7 @@ function distinct(certificates: readonly X509Certificate[]): readonly X509Certif
 }
 
 /** Throws the reason, if there is one instead of a value. */
-function orThrow<Value>(value: Value | string): Value {
+export function orThrow<Value>(value: Value | string): Value {
   if (typeof value === 'string') throw new Error(value);
   return value;
 }

@@ -9,8 +9,7 @@ import { decodeUtf8, getBytes } from '../../protobuf.ts';
 import { proto } from '../../protobuf-fields.ts';
 import { layouts } from '../../protobuf-layouts.ts';
 import { readMessage } from '../../protobuf-messages.ts';
-import { FabricMsp } from './fabric-msp.ts';
-import type { Member, MspRules } from './member.ts';
+import { FabricMsp, type Member, type MspRules } from './fabric-msp.ts';
 import { isWellFormed } from './msp-config.ts';
 
 /** One signature over one message, as Fabric's policies take it. */

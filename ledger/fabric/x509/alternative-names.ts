@@ -4,22 +4,27 @@
  */
 import { contextTag, DerReader, decodeLatin1, isAscii } from '../../der.ts';
 
-export type AlternativeNames = {
-  /** The extension as it was received. */
-  readonly der: Uint8Array;
-  readonly emails: readonly string[];
-  readonly dnsNames: readonly string[];
-  /** With the port. Empty if a URI has none. */
-  readonly uriHosts: readonly string[];
-  readonly ipAddresses: readonly Uint8Array[];
-};
+/** Names, or constraints on them, by their kinds. */
+export const createNameLists = () => ({
+  emails: [] as string[],
+  dnsNames: [] as string[],
+  /** That of a name has its port, and is empty if the URI has no host. */
+  uriHosts: [] as string[],
+  /** That of a constraint is followed by a mask of the same length. */
+  ipAddresses: [] as Uint8Array[],
+});
+
+export type NameLists = Readonly<ReturnType<typeof createNameLists>>;
+
+export const countNames = ({ emails, dnsNames, uriHosts, ipAddresses }: NameLists): number =>
+  emails.length + dnsNames.length + uriHosts.length + ipAddresses.length;
+
+/** `der`: the extension as it was received. */
+export type AlternativeNames = NameLists & { readonly der: Uint8Array };
 
 /** Returns the reason if a name is malformed. Names of other kinds are ignored. */
 export function readAlternativeNames(der: Uint8Array): AlternativeNames | string {
-  const emails: string[] = [];
-  const dnsNames: string[] = [];
-  const uriHosts: string[] = [];
-  const ipAddresses: Uint8Array[] = [];
+  const names = { der, ...createNameLists() };
   const list = new DerReader(der).enter();
   if (list === undefined) return 'invalid subject alternative names';
   while (!list.isEmpty) {
@@ -29,23 +34,23 @@ export function readAlternativeNames(der: Uint8Array): AlternativeNames | string
     if (tag === contextTag(7)) {
       if (value.length !== 4 && value.length !== 16)
         return `cannot parse IP address of length ${value.length}`;
-      ipAddresses.push(value);
+      names.ipAddresses.push(value);
       continue;
     }
     const kind = textKinds.get(tag);
     if (kind === undefined) continue;
     if (!isAscii(value)) return `SAN ${kind} is malformed`;
     const text = decodeLatin1(value);
-    if (kind === 'rfc822Name') emails.push(text);
-    else if (kind === 'dNSName') dnsNames.push(text);
+    if (kind === 'rfc822Name') names.emails.push(text);
+    else if (kind === 'dNSName') names.dnsNames.push(text);
     else {
       const host = uriHost(text);
       if (host === undefined) return `cannot parse URI ${JSON.stringify(text)}`;
       if (!isDomainName(host)) return `cannot parse URI ${JSON.stringify(text)}: invalid domain`;
-      uriHosts.push(host);
+      names.uriHosts.push(host);
     }
   }
-  return { der, emails, dnsNames, uriHosts, ipAddresses };
+  return names;
 }
 
 const textKinds = new Map([

@@ -6,7 +6,7 @@
 import { toHex } from '../../../base/text.ts';
 import { constructedTag, contextTag, DerReader, tags } from '../../der.ts';
 import { empty } from '../../protobuf.ts';
-import { type AlternativeNames, readAlternativeNames } from './alternative-names.ts';
+import { type AlternativeNames, countNames, readAlternativeNames } from './alternative-names.ts';
 import { type NameConstraints, readNameConstraints } from './name-constraints.ts';
 
 type PolicyMapping = { readonly issuer: string; readonly subject: string };
@@ -107,8 +107,7 @@ function readKeyUsage(value: Uint8Array): Content {
 function readSubjectAlternativeNames(value: Uint8Array): Content {
   const names = readAlternativeNames(value);
   if (typeof names === 'string') return names;
-  const known = [names.dnsNames, names.emails, names.uriHosts, names.ipAddresses].flat();
-  return { alternativeNames: names, hasUnhandled: known.length === 0 };
+  return { alternativeNames: names, hasUnhandled: countNames(names) === 0 };
 }
 
 function readBasicConstraints(value: Uint8Array): Content {

@@ -6,19 +6,16 @@
 import { constructedTag, contextTag, DerReader, decodeLatin1, isAscii } from '../../der.ts';
 import { empty } from '../../protobuf.ts';
 import {
-  type AlternativeNames,
+  countNames,
+  createNameLists,
   isDomainConstraint,
   isDomainName,
   isIpAddress,
+  type NameLists,
   parseMailAddress,
 } from './alternative-names.ts';
 
-type Subtrees = {
-  readonly dnsNames: string[];
-  readonly emails: string[];
-  readonly uriHosts: string[];
-  /** Address and mask of the same length. */
-  readonly ipAddresses: Uint8Array[];
+type Subtrees = NameLists & {
   /** True if there is no constraint of any kind. */
   readonly isEmpty: boolean;
   /** True if some constraint is of another kind. */
@@ -47,10 +44,7 @@ function readSubtrees(list: DerReader, tag: number): Subtrees | string {
   const items = list.tag === tag ? list.enter(tag) : new DerReader(empty);
   if (items === undefined) return malformed;
   const subtrees: Subtrees = {
-    dnsNames: [],
-    emails: [],
-    uriHosts: [],
-    ipAddresses: [],
+    ...createNameLists(),
     isEmpty: items.isEmpty,
     hasUnhandled: false,
   };
@@ -106,22 +100,16 @@ function isMask(mask: Uint8Array): boolean {
 /** Maximum number of comparisons between names and constraints. */
 const comparisonsMax = 250_000;
 
-const sizeOf = (lists: Readonly<Record<string, unknown>>): number =>
-  Object.values(lists).reduce<number>(
-    (sum, list) => sum + (Array.isArray(list) ? list.length : 0),
-    0,
-  );
-
 /** Returns why the constraints forbid one of the names; undefined if they allow all. */
 export function findForbiddenName(
   { permitted, excluded }: NameConstraints,
-  names: AlternativeNames,
+  names: NameLists,
 ): string | undefined {
-  if ((sizeOf(permitted) + sizeOf(excluded)) * sizeOf(names) > comparisonsMax)
+  if ((countNames(permitted) + countNames(excluded)) * countNames(names) > comparisonsMax)
     return 'too many names and constraints';
   for (const address of names.ipAddresses) {
     const fits = (constraint: Uint8Array) => isInNetwork(address, constraint);
-    const reason = explain(permitted.ipAddresses, excluded.ipAddresses, fits, fits);
+    const reason = explain(permitted.ipAddresses, excluded.ipAddresses, fits);
     if (reason !== undefined) return `IP address "${address.join('.')}" ${reason}`;
   }
   for (const name of names.dnsNames) {
@@ -144,7 +132,7 @@ export function findForbiddenName(
       if (exact === undefined) return isInDomain(address.domain, constraint);
       return exact.local === address.local && exact.domain === address.domain;
     };
-    const reason = explain(permitted.emails, excluded.emails, fits, fits);
+    const reason = explain(permitted.emails, excluded.emails, fits);
     if (reason !== undefined) return `email address ${JSON.stringify(email)} ${reason}`;
   }
   return undefined;
@@ -154,7 +142,7 @@ function explain<Constraint>(
   permitted: readonly Constraint[],
   excluded: readonly Constraint[],
   isPermittedBy: (constraint: Constraint) => boolean,
-  isExcludedBy: (constraint: Constraint) => boolean,
+  isExcludedBy = isPermittedBy,
 ): string | undefined {
   if (permitted.length > 0 && !permitted.some(isPermittedBy))
     return 'is not permitted by any constraint';
