@@ -6,51 +6,36 @@
  */
 
 import type { BlockDataReader } from '../crypto-interface.ts';
-import type { EnvelopeRule } from '../envelope-rule.ts';
-import { validationCodes } from '../envelope-rule.ts';
+import { type EnvelopeRule, validationCodes } from '../envelope-rule.ts';
 
 /**
  * The results of a scan, reused for many scans. Row i describes envelope i. Offsets count from the
  * beginning of the scanned bytes. The row of an invalid envelope has only code, offset and length;
  * its writer is −1 and the other columns are 0.
  */
-export type Columns = {
-  readonly rowsMax: number;
-  readonly code: Uint8Array;
-  /** Position of the envelope, without its length prefix. */
-  readonly offset: Uint32Array;
-  readonly length: Uint32Array;
-  /**
-   * The envelope ID, 32 bytes a row: SHA-256(nonce ‖ creator), or SHA-256(envelope) if either is
-   * empty.
-   */
-  readonly envelopeId: Uint8Array;
-  /** Index of the creator in the rule's writers; −1 if writers are `anyone`, or none matches. */
-  readonly writer: Int32Array;
-  /** Position of the payload, which the client signed. */
-  readonly payloadOffset: Uint32Array;
-  readonly payloadLength: Uint32Array;
-  readonly signatureOffset: Uint32Array;
-  readonly signatureLength: Uint32Array;
-};
+export type Columns = Readonly<ReturnType<typeof allocateColumns>>;
 
 /**
  * Allocates columns for at most `rowsMax` envelopes. They share one buffer, whose beginning `allocate` has
  * to return. It need not be cleared.
  */
-export function allocateColumns(rowsMax: number): Columns {
+export function allocateColumns(rowsMax: number) {
   const wordsBytes = 7 * 4 * rowsMax;
-  const buffer = new ArrayBuffer(wordsBytes + 32 * rowsMax + rowsMax);
+  const buffer = new ArrayBuffer(wordsBytes + 32 * rowsMax + rowsMax) as ArrayBufferLike;
   const words = (column: number) => new Uint32Array(buffer, 4 * rowsMax * column, rowsMax);
   return {
     rowsMax,
+    /** Index of the creator in the rule's writers; −1 if writers are `anyone`, or none matches. */
     writer: new Int32Array(buffer, 0, rowsMax),
+    /** Position of the envelope, without its length prefix. */
     offset: words(1),
     length: words(2),
+    /** Position of the payload, which the client signed. */
     payloadOffset: words(3),
     payloadLength: words(4),
     signatureOffset: words(5),
     signatureLength: words(6),
+    /** The envelope ID, 32 bytes a row: SHA-256(nonce ‖ creator), or SHA-256(envelope) if either is empty. */
     envelopeId: new Uint8Array(buffer, wordsBytes, 32 * rowsMax),
     code: new Uint8Array(buffer, wordsBytes + 32 * rowsMax, rowsMax),
   };

@@ -35,68 +35,63 @@ export function makeReferenceBulk(sha256: Sha256): BulkOperations {
     name: 'reference',
     scanner: (rule) => scanner(sha256, rule),
     envelopeIdTable: (capacity) => new ReferenceEnvelopeIdTable(capacity),
-    gather,
     sha256,
     ...createBlockDataReader(sha256),
-    assemble: (...args) => assemble(sha256, ...args),
+
+    gather(bytes, offsets, lengths, into) {
+      if (offsets.length !== lengths.length)
+        throw new RangeError('one length for each offset expected');
+      let at = 0;
+      for (const [row, offset] of offsets.entries()) {
+        const end = offset + lengths[row]!;
+        if (end > bytes.length) throw new RangeError('a part is outside of the bytes');
+        into.set(bytes.subarray(offset, end), at);
+        at += end - offset;
+      }
+      return at;
+    },
+
+    assemble(batches, seen, block, allocate) {
+      const memory = allocate(blockDataBytesMax(batches));
+      if (!batches.every(isConsistent)) {
+        throw new RangeError('the lengths in a batch are inconsistent');
+      }
+      if (memory.length < blockDataBytesMax(batches)) {
+        throw new RangeError('`allocate` returned less memory than requested');
+      }
+      const kept: Uint8Array[] = [];
+      const envelopeIds: Uint8Array[] = [];
+      for (const batch of batches) {
+        for (const [row, envelope] of splitBatch(batch.lengths, batch.envelopes)!.entries()) {
+          const envelopeId = envelopeIdAt(batch.envelopeIds, row);
+          try {
+            if (seen.add(envelopeId, 0, 1, block >>> 0, kept.length) === 0) continue;
+          } catch (error) {
+            for (const added of envelopeIds) seen.remove(added, 0, 1);
+            throw error;
+          }
+          kept.push(envelope);
+          envelopeIds.push(envelopeId);
+        }
+      }
+      let at = 0;
+      for (const envelope of kept) {
+        memory[at++] = 0x0a; // common.BlockData.data
+        at = writeVarint(memory, at, envelope.length);
+        memory.set(envelope, at);
+        at += envelope.length;
+      }
+      return {
+        count: kept.length,
+        data: memory.subarray(0, at),
+        dataHash: sha256(concat(kept)),
+        envelopeIds: concat(envelopeIds),
+      };
+    },
   };
 }
 
 export const referenceBulk = makeReferenceBulk(portableSha256);
-
-function gather(...[bytes, offsets, lengths, into]: Parameters<BulkOperations['gather']>): number {
-  if (offsets.length !== lengths.length)
-    throw new RangeError('one length for each offset expected');
-  let at = 0;
-  for (const [row, offset] of offsets.entries()) {
-    const end = offset + lengths[row]!;
-    if (end > bytes.length) throw new RangeError('a part is outside of the bytes');
-    into.set(bytes.subarray(offset, end), at);
-    at += end - offset;
-  }
-  return at;
-}
-
-function assemble(
-  sha256: Sha256,
-  ...[batches, seen, block, allocate]: Parameters<BulkOperations['assemble']>
-): ReturnType<BulkOperations['assemble']> {
-  const memory = allocate(blockDataBytesMax(batches));
-  if (!batches.every(isConsistent)) {
-    throw new RangeError('the lengths in a batch are inconsistent');
-  }
-  if (memory.length < blockDataBytesMax(batches)) {
-    throw new RangeError('`allocate` returned less memory than requested');
-  }
-  const kept: Uint8Array[] = [];
-  const envelopeIds: Uint8Array[] = [];
-  for (const batch of batches) {
-    for (const [row, envelope] of splitBatch(batch.lengths, batch.envelopes)!.entries()) {
-      const envelopeId = envelopeIdAt(batch.envelopeIds, row);
-      try {
-        if (seen.add(envelopeId, 0, 1, block >>> 0, kept.length) === 0) continue;
-      } catch (error) {
-        for (const added of envelopeIds) seen.remove(added, 0, 1);
-        throw error;
-      }
-      kept.push(envelope);
-      envelopeIds.push(envelopeId);
-    }
-  }
-  let at = 0;
-  for (const envelope of kept) {
-    memory[at++] = 0x0a; // common.BlockData.data
-    at = writeVarint(memory, at, envelope.length);
-    memory.set(envelope, at);
-    at += envelope.length;
-  }
-  return {
-    count: kept.length,
-    data: memory.subarray(0, at),
-    dataHash: sha256(concat(kept)),
-    envelopeIds: concat(envelopeIds),
-  };
-}
 
 function scanner(sha256: Sha256, rule: EnvelopeRule): Scanner {
   /** Fills one row for each item; −1 if `items` is undefined, or there are more than `rowsMax`. */
@@ -106,36 +101,30 @@ function scanner(sha256: Sha256, rule: EnvelopeRule): Scanner {
     into: Columns,
   ): number {
     if (items === undefined || items.length > into.rowsMax) return -1;
-    for (const [row, item] of items.entries()) fillRow(sha256, rule, buffer, item, row, into);
+    const offsetOf = (view: Uint8Array | undefined) =>
+      view ? view.byteOffset - buffer.byteOffset : 0;
+    for (const [row, item] of items.entries()) {
+      const code = validateEnvelope(item, rule);
+      const envelope = code === validationCodes.valid ? parseEnvelope(item) : undefined;
+      into.code[row] = code;
+      into.offset[row] = offsetOf(item);
+      into.length[row] = item.length;
+      into.envelopeId.set(
+        envelope ? computeEnvelopeId(sha256, item) : new Uint8Array(32),
+        32 * row,
+      );
+      into.writer[row] = envelope ? writerIndex(rule, envelope.payload) : -1;
+      into.payloadOffset[row] = offsetOf(envelope?.payload);
+      into.payloadLength[row] = envelope?.payload.length ?? 0;
+      into.signatureOffset[row] = offsetOf(envelope?.signature);
+      into.signatureLength[row] = envelope?.signature.length ?? 0;
+    }
     return items.length;
   }
   return {
     scanList: (bytes, into) => scan(bytes, splitList(bytes), into),
     scanBatch: (lengths, envelopes, into) => scan(envelopes, splitBatch(lengths, envelopes), into),
   };
-}
-
-function fillRow(
-  sha256: Sha256,
-  rule: EnvelopeRule,
-  buffer: Uint8Array,
-  item: Uint8Array,
-  row: number,
-  into: Columns,
-) {
-  const code = validateEnvelope(item, rule);
-  const envelope = code === validationCodes.valid ? parseEnvelope(item) : undefined;
-  const offsetOf = (view: Uint8Array | undefined) =>
-    view ? view.byteOffset - buffer.byteOffset : 0;
-  into.code[row] = code;
-  into.offset[row] = offsetOf(item);
-  into.length[row] = item.length;
-  into.envelopeId.set(envelope ? computeEnvelopeId(sha256, item) : new Uint8Array(32), 32 * row);
-  into.writer[row] = envelope ? writerIndex(rule, envelope.payload) : -1;
-  into.payloadOffset[row] = offsetOf(envelope?.payload);
-  into.payloadLength[row] = envelope?.payload.length ?? 0;
-  into.signatureOffset[row] = offsetOf(envelope?.signature);
-  into.signatureLength[row] = envelope?.signature.length ?? 0;
 }
 
 function writerIndex({ writers }: EnvelopeRule, payload: Uint8Array): number {

@@ -4,12 +4,7 @@
  */
 
 import type { P256Tables } from '../../native/crypto.ts';
-import type {
-  CertificateKey,
-  Crypto,
-  HashAlgorithm,
-  VerificationKey,
-} from '../crypto-interface.ts';
+import type { CertificateKey, Crypto, VerificationKey } from '../crypto-interface.ts';
 import { defaultKeyTables, KeyTables, type KeyTablesOptions, type KeyUse } from './key-tables.ts';
 import { parseLowSignature } from './strict-ecdsa.ts';
 
@@ -20,6 +15,7 @@ export class P256Verifier {
   readonly #sha256: Crypto['sha256'];
   readonly #tables: P256Tables;
   readonly #keyTables: KeyTables;
+  readonly #ownKeys = new WeakMap<VerificationKey, { use: KeyUse; plainKey: CertificateKey }>();
   readonly #slots = new Uint32Array(rowsMax);
   readonly #digests = new Uint8Array(32 * rowsMax);
   readonly #signatures = new Uint8Array(64 * rowsMax);
@@ -35,9 +31,14 @@ export class P256Verifier {
     this.#keyTables = new KeyTables(this.#tables, options);
   }
 
-  /** `key`: the same key (04 ‖ x ‖ y) of `node:crypto`. */
-  key(publicKey: Uint8Array, key: CertificateKey): CertificateKey {
-    return new P256Key(this, this.#keyTables.useOf(publicKey), key);
+  /** `plainKey`: the same key (04 ‖ x ‖ y) of `node:crypto`. */
+  key(publicKey: Uint8Array, plainKey: CertificateKey): CertificateKey {
+    const key: CertificateKey = {
+      ...plainKey,
+      verify: (message, signature) => this.verifyAll([key], [message], [signature])[0] === 1,
+    };
+    this.#ownKeys.set(key, { use: this.#keyTables.useOf(publicKey), plainKey });
+    return key;
   }
 
   /** For each signature 1 if it is valid, else 0. Keys may be of any kind. */
@@ -59,16 +60,16 @@ export class P256Verifier {
       for (const [index, row] of rows.entries()) {
         validity[row] = isDecided
           ? (this.#validity[index] as number)
-          : verifyWithoutTable(keys[row]!, messages[row]!, signatures[row]!);
+          : this.#verifyWithoutTable(keys[row]!, messages[row]!, signatures[row]!);
       }
       rows = [];
     };
     for (const [row, key] of keys.entries()) {
       const [message, signature] = [messages[row]!, signatures[row]!];
-      const isOwn = key instanceof P256Key && key.verifier === this;
-      const slot = isOwn ? this.#keyTables.slotOf(key.use) : -1;
+      const own = this.#ownKeys.get(key);
+      const slot = own ? this.#keyTables.slotOf(own.use) : -1;
       if (slot < 0) {
-        validity[row] = verifyWithoutTable(key, message, signature);
+        validity[row] = this.#verifyWithoutTable(key, message, signature);
         continue;
       }
       const compact = parseLowSignature('p256', signature);
@@ -82,34 +83,9 @@ export class P256Verifier {
     this.#keyTables.makeNext();
     return validity;
   }
-}
 
-class P256Key implements CertificateKey {
-  readonly algorithm = 'p256';
-  readonly verifier: P256Verifier;
-  readonly use: KeyUse;
-  readonly withoutTable: CertificateKey;
-
-  constructor(verifier: P256Verifier, use: KeyUse, withoutTable: CertificateKey) {
-    this.verifier = verifier;
-    this.use = use;
-    this.withoutTable = withoutTable;
+  #verifyWithoutTable(key: VerificationKey, message: Uint8Array, signature: Uint8Array): 0 | 1 {
+    const plainKey = this.#ownKeys.get(key)?.plainKey ?? key;
+    return plainKey.verify(message, signature) ? 1 : 0;
   }
-
-  verify(message: Uint8Array, signature: Uint8Array): boolean {
-    return this.verifier.verifyAll([this], [message], [signature])[0] === 1;
-  }
-
-  verifyWith(hash: HashAlgorithm, message: Uint8Array, signature: Uint8Array): boolean {
-    return this.withoutTable.verifyWith(hash, message, signature);
-  }
-}
-
-function verifyWithoutTable(
-  key: VerificationKey,
-  message: Uint8Array,
-  signature: Uint8Array,
-): 0 | 1 {
-  const verifier = key instanceof P256Key ? key.withoutTable : key;
-  return verifier.verify(message, signature) ? 1 : 0;
 }
