@@ -62,79 +62,72 @@ export type ToMirror =
 
 export type ToProxy = Answers | { readonly kind: 'state'; readonly changes: Partial<ChannelState> };
 
-export class ChannelMirror {
-  state: ChannelState;
-  readonly #api: ChannelApi;
-  readonly #port: MessagePort;
-  readonly #answerer: Answerer;
+/**
+ * Returns the first state, and the function that the owner of `port` calls for each message. `moreCalls`: further
+ * functions that the proxy can call.
+ */
+export function mirrorChannel(api: ChannelApi, port: MessagePort, moreCalls: ThreadCalls) {
+  const calls = {
+    ...moreCalls,
+    /**
+     * Arguments and result are serialised, because a message would copy the whole buffer of each
+     * byte array, and blocks are small parts of large buffers.
+     */
+    async invoke(name: keyof PlainMethods, args: Uint8Array): Promise<Uint8Array> {
+      const owners = [api, api.administration, api.ledger, api.transparencyLog];
+      const target = owners.find((owner) => owner !== undefined && name in owner)!;
+      return serialize(await Reflect.apply(Reflect.get(target, name), target, deserialize(args)));
+    },
+    confirmNewestBlocks: () => confirmNewestBlocks(api),
+  };
+  const answerer = new Answerer(port, calls, update);
   /** Of the submissions without an answer, by their numbers. */
-  readonly #signals = new Map<number, ClientSignal>();
+  const signals = new Map<number, ClientSignal>();
+  api.onChange = update;
+  // With a reader, every block is certified at once. So a read needs no further message to ask for that.
+  api.onHeight(update);
+  let state = api.readState();
 
-  /** The owner of `port` calls `onMessage`. `moreCalls`: further functions that the proxy can call. */
-  constructor(api: ChannelApi, port: MessagePort, moreCalls: ThreadCalls) {
-    this.#api = api;
-    this.#port = port;
-    this.#answerer = new Answerer(port, { ...moreCalls, ...this.#calls }, this.#update);
-    api.onChange = this.#update;
-    // With a reader, every block is certified at once. So a read needs no further message to ask for that.
-    api.onHeight(this.#update);
-    this.state = api.readState();
+  /** Sends the members of the state that have changed. */
+  function update(): void {
+    const before = state;
+    state = api.readState(before);
+    if (state === before) return;
+    port.postMessage({ kind: 'state', changes: changedMembers(before, state) } satisfies ToProxy);
   }
 
-  onMessage(message: ToMirror): void {
+  async function submit(
+    id: number,
+    list: Uint8Array,
+    options: SubmitOptions & { signal: ClientSignal },
+  ): Promise<void> {
+    signals.set(id, options.signal);
+    try {
+      const result = await api.submit(list, options);
+      const value = result && toSentResult(result, options);
+      const buffer = bufferToReturn(list);
+      if (value === undefined || buffer === undefined) answerer.add({ id, value });
+      else answerer.addMoving(id, [...value, buffer]);
+    } catch (error) {
+      answerer.add({ id, why: describeError(error) });
+    }
+    signals.delete(id);
+  }
+
+  function onMessage(message: ToMirror): void {
     if (message.kind === 'submit') {
       const { lists, heads } = message;
       let end = 0;
       for (const [id, bytes, wait, timeoutMs, needsItems] of heads) {
         end += bytes;
         const options = { wait, timeoutMs, needsItems, signal: new ClientSignal() };
-        void this.#submit(id, lists.subarray(end - bytes, end), options);
+        void submit(id, lists.subarray(end - bytes, end), options);
       }
-    } else if (message.kind === 'cancel') this.#signals.get(message.id)?.abort();
-    else void this.#answerer.onCall(message);
+    } else if (message.kind === 'cancel') signals.get(message.id)?.abort();
+    else void answerer.onCall(message);
   }
 
-  /** Sends the members of the state that have changed. */
-  readonly #update = (): void => {
-    const state = this.#api.readState(this.state);
-    if (state === this.state) return;
-    const changes = changedMembers(this.state, state);
-    this.state = state;
-    this.#port.postMessage({ kind: 'state', changes } satisfies ToProxy);
-  };
-
-  async #submit(
-    id: number,
-    list: Uint8Array,
-    options: SubmitOptions & { signal: ClientSignal },
-  ): Promise<void> {
-    this.#signals.set(id, options.signal);
-    try {
-      const result = await this.#api.submit(list, options);
-      const value = result && toSentResult(result, options);
-      const buffer = bufferToReturn(list);
-      if (value === undefined || buffer === undefined) this.#answerer.add({ id, value });
-      else this.#answerer.addMoving(id, [...value, buffer]);
-    } catch (error) {
-      this.#answerer.add({ id, why: describeError(error) });
-    }
-    this.#signals.delete(id);
-  }
-
-  readonly #calls = {
-    /**
-     * Arguments and result are serialised, because a message would copy the whole buffer of each
-     * byte array, and blocks are small parts of large buffers.
-     */
-    invoke: async (name: keyof PlainMethods, args: Uint8Array): Promise<Uint8Array> => {
-      const { administration, ledger, transparencyLog } = this.#api;
-      const owners = [this.#api, administration, ledger, transparencyLog];
-      const target = owners.find((owner) => owner !== undefined && name in owner)!;
-      return serialize(await Reflect.apply(Reflect.get(target, name), target, deserialize(args)));
-    },
-
-    confirmNewestBlocks: (): Promise<boolean> => confirmNewestBlocks(this.#api),
-  };
+  return { state, onMessage };
 }
 
 function changedMembers<State extends object>(before: State, after: State): Partial<State> {

@@ -33,74 +33,40 @@ export type ProxyOptions = {
   readonly beforeCall: () => void;
 };
 
-export class ChannelProxy implements ChannelPort {
-  readonly channel: string;
-  readonly stopped: AbortSignal;
-  readonly administration: ChannelPort['administration'];
-  readonly #port: MessagePort;
-  readonly #caller: Caller;
-  readonly #options: ProxyOptions;
-  readonly #heightListeners = new Set<(height: number) => void>();
-  #state: ChannelState;
-  #signer: Signer | undefined;
+export type ChannelProxy = ReturnType<typeof createChannelProxy>;
+
+/** The owner of `port` calls `onMessage`. */
+export function createChannelProxy(
+  state: ChannelState,
+  port: MessagePort,
+  stopped: AbortSignal,
+  { clientKeyFile, log, beforeCall }: ProxyOptions,
+) {
+  const { channel } = state.chain;
+  const caller = new Caller(port, stopped);
+  const heightListeners = new Set<(height: number) => void>();
+  let signer = readSigner();
   /** The submissions of this turn. */
-  #unsent = { heads: [] as SubmissionHead[], lists: [] as Uint8Array[], bytes: 0 };
+  let unsent = { heads: [] as SubmissionHead[], lists: [] as Uint8Array[], bytes: 0 };
   /** Bytes of the lists without a result. They have a limit, because they pile up if the thread hangs. */
-  #pendingBytes = 0;
+  let pendingBytes = 0;
 
-  /** The owner of `port` calls `onMessage`. */
-  constructor(state: ChannelState, port: MessagePort, stopped: AbortSignal, options: ProxyOptions) {
-    this.channel = state.chain.channel;
-    this.stopped = stopped;
-    this.#port = port;
-    this.#caller = new Caller(port, stopped);
-    this.#options = options;
-    this.#state = state;
-    this.#findSigner();
-    if (!state.isAdministered) return;
-    this.administration = this.#forwardAll(
-      'admitsNewcomer',
-      'installation',
-      'restart',
-      'takeRestartStep',
-      'reportVotedBlocks',
-      'checkVotedBlocks',
-    );
+  function onMessage(message: ToProxy): void {
+    if (message.kind === 'answers') caller.onAnswers(message);
+    else onState({ ...state, ...message.changes });
   }
 
-  onMessage(message: ToProxy): void {
-    if (message.kind === 'answers') this.#caller.onAnswers(message);
-    else this.#onState({ ...this.#state, ...message.changes });
+  function onState(newest: ChannelState): void {
+    const before = state.chain;
+    state = newest;
+    const { lastConfigBlock, height } = state.chain;
+    if (lastConfigBlock !== before.lastConfigBlock) signer = readSigner();
+    if (height !== before.height) for (const listener of [...heightListeners]) listener(height);
   }
 
-  /** The functions that call those of the mirror with these names. */
-  callsNamed(names: readonly string[]): ThreadCalls {
-    return Object.fromEntries(names.map((name) => [name, (...args) => this.#call(name, ...args)]));
-  }
-
-  #call(name: string, ...args: readonly unknown[]): Promise<unknown> {
-    this.#options.beforeCall();
-    return this.#caller.call(name, args);
-  }
-
-  #send(message: ToMirror, buffers?: ArrayBuffer[]): void {
-    this.#port.postMessage(message, buffers);
-  }
-
-  #onState(state: ChannelState): void {
-    const before = this.#state;
-    this.#state = state;
-    if (state.chain.lastConfigBlock !== before.chain.lastConfigBlock) this.#findSigner();
-    if (state.chain.height === before.chain.height) return;
-    for (const listener of [...this.#heightListeners]) listener(state.chain.height);
-  }
-
-  #findSigner(): void {
-    const { signsAs } = this.#state;
-    const { clientKeyFile, log } = this.#options;
-    this.#signer = undefined;
+  function readSigner(): Signer | undefined {
     try {
-      if (signsAs && clientKeyFile) this.#signer = findSigner(clientKeyFile, signsAs);
+      if (state.signsAs && clientKeyFile) return findSigner(clientKeyFile, state.signsAs);
     } catch (error) {
       log({
         level: 'error',
@@ -108,123 +74,43 @@ export class ChannelProxy implements ChannelPort {
         why: describeError(error),
       });
     }
+    return undefined;
   }
 
-  #forward<Name extends keyof PlainMethods>(name: Name): PlainMethods[Name] {
-    return async (...args: unknown[]) =>
-      deserialize((await this.#call('invoke', name, serialize(args))) as Uint8Array);
+  function call(name: string, ...args: readonly unknown[]): Promise<unknown> {
+    beforeCall();
+    return caller.call(name, args);
   }
 
-  #forwardAll<Name extends keyof PlainMethods>(...names: readonly Name[]) {
-    const methods = Object.fromEntries(names.map((name) => [name, this.#forward(name)]));
-    return methods as Pick<PlainMethods, Name>;
-  }
+  /** The functions that call those of the mirror with these names. */
+  const callsNamed = (names: readonly string[]): ThreadCalls =>
+    Object.fromEntries(names.map((name) => [name, (...args) => call(name, ...args)]));
 
-  readonly findSignedForClient = this.#forward('findSignedForClient');
-  readonly findUnsearchableBlock = this.#forward('findUnsearchableBlock');
-  readonly transaction = this.#forward('transaction');
-  readonly record = this.#forward('record');
-  readonly ledger = this.#forwardAll(
-    'block',
-    'blocks',
-    'numberOf',
-    'findBlockByTime',
-    'findBlocksByCreator',
-  );
-  readonly transparencyLog = this.#forwardAll('readCheckpoint', 'proveEntry', 'readTile');
-  readonly claim = this.#forward('claim');
-  readonly configBlocks = this.#forward('configBlocks');
-  readonly summaryPiece = this.#forward('summaryPiece');
-  readonly cluster = this.#forward('cluster');
-  readonly statistics = this.#forward('statistics');
-  readonly scrub = this.#forward('scrub');
-  readonly evidence = this.#forward('evidence');
-
-  get height(): number {
-    return this.#state.chain.height;
-  }
-
-  get certifiedHeight(): number {
-    return this.#state.certifiedHeight;
-  }
-
-  get heldBackHeight(): number | undefined {
-    return this.#state.heldBackHeight;
-  }
-
-  get isCatchingUp(): boolean {
-    return this.#state.isCatchingUp;
-  }
-
-  get envelopeBytesMax(): number {
-    return this.#state.envelopeBytesMax;
-  }
-
-  get isPoolFull(): boolean {
-    return this.#state.isPoolFull || this.#pendingBytes > queuedBytesMax();
-  }
-
-  chain(): ChannelState['chain'] {
-    return this.#state.chain;
-  }
-
-  get ordererKeys(): readonly string[] {
-    return this.#state.ordererKeys;
-  }
-
-  writersAt(number: number): 'listed' | 'anyone' {
-    return this.#state.writers.findLast(({ from }) => from <= number)?.writers ?? 'anyone';
-  }
-
-  onHeight(listener: (height: number) => void): () => void {
-    this.#heightListeners.add(listener);
-    return () => this.#heightListeners.delete(listener);
-  }
-
-  watchNewestBlocks(): () => boolean {
-    let hasNewestBlocks = false;
-    this.#call('confirmNewestBlocks').then(
-      (result) => (hasNewestBlocks = result === true),
-      () => {}, // A channel that has stopped cannot rule out newer blocks.
-    );
-    return () => hasNewestBlocks;
-  }
-
-  signForClient(data: Uint8Array, nonce?: Uint8Array): Uint8Array | undefined {
-    const [consenter, signer] = [this.#state.signsAs, this.#signer];
-    return consenter && signer && signAs(consenter, signer, this.channel, data, nonce);
-  }
-
-  submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
-    if (this.stopped.aborted) return Promise.reject(this.stopped.reason);
-    const { wait, timeoutMs, signal, needsItems = true } = options;
-    const { id, result } = this.#expectResult(list.length, signal);
-    // A large list has a message of its own. Small ones share a buffer, until all are answered.
-    if (this.#unsent.bytes + list.length > smallListBytesMax) this.#sendLists();
-    const unsent = this.#unsent;
-    unsent.heads.push([id, list.length, wait, signal?.aborted ? 0 : timeoutMs, needsItems]);
-    unsent.lists.push(list);
-    unsent.bytes += list.length;
-    if (unsent.bytes > smallListBytesMax) this.#sendLists();
-    else if (unsent.lists.length === 1) setImmediate(this.#sendLists);
-    return result;
+  /** The methods that call those of the channel with these names. */
+  function forward<Name extends keyof PlainMethods>(...names: readonly Name[]) {
+    const methods = names.map((name) => [
+      name,
+      async (...args: unknown[]) =>
+        deserialize((await call('invoke', name, serialize(args))) as Uint8Array),
+    ]);
+    return Object.fromEntries(methods) as Pick<PlainMethods, Name>;
   }
 
   /** It does not get the list, which can so be freed while the client waits. */
-  #expectResult(bytes: number, signal: SubmitOptions['signal']) {
+  function expectResult(bytes: number, signal: SubmitOptions['signal']) {
     let id = 0;
     const cancel = (): void => {
-      this.#sendLists();
-      this.#send({ kind: 'cancel', id });
+      sendLists();
+      port.postMessage({ kind: 'cancel', id } satisfies ToMirror);
     };
     const end = (): void => {
-      this.#pendingBytes -= bytes;
+      pendingBytes -= bytes;
       signal?.removeEventListener('abort', cancel);
     };
-    this.#pendingBytes += bytes;
+    pendingBytes += bytes;
     signal?.addEventListener('abort', cancel);
     const result = new Promise<ListResult | undefined>((resolve, reject) => {
-      id = this.#caller.expect({
+      id = caller.expect({
         resolve(sent: SentListResult | undefined) {
           end();
           const [, , , , buffer] = sent ?? [];
@@ -240,14 +126,102 @@ export class ChannelProxy implements ChannelPort {
     return { id, result };
   }
 
-  readonly #sendLists = (): void => {
-    const { heads, lists: parts } = this.#unsent;
+  function sendLists(): void {
+    const { heads, lists: parts } = unsent;
     if (heads.length === 0) return;
-    this.#unsent = { heads: [], lists: [], bytes: 0 };
+    unsent = { heads: [], lists: [], bytes: 0 };
     const lists = concat(parts, allocateList);
-    this.#options.beforeCall();
-    this.#send({ kind: 'submit', heads, lists }, [lists.buffer as ArrayBuffer]);
+    beforeCall();
+    const message: ToMirror = { kind: 'submit', heads, lists };
+    port.postMessage(message, [lists.buffer as ArrayBuffer]);
+  }
+
+  const channelPort: ChannelPort = {
+    channel,
+    stopped,
+
+    get height() {
+      return state.chain.height;
+    },
+    get certifiedHeight() {
+      return state.certifiedHeight;
+    },
+    get heldBackHeight() {
+      return state.heldBackHeight;
+    },
+    get isCatchingUp() {
+      return state.isCatchingUp;
+    },
+    get envelopeBytesMax() {
+      return state.envelopeBytesMax;
+    },
+    get isPoolFull() {
+      return state.isPoolFull || pendingBytes > queuedBytesMax();
+    },
+    get ordererKeys() {
+      return state.ordererKeys;
+    },
+    chain: () => state.chain,
+    writersAt: (number) =>
+      state.writers.findLast(({ from }) => from <= number)?.writers ?? 'anyone',
+
+    onHeight(listener) {
+      heightListeners.add(listener);
+      return () => heightListeners.delete(listener);
+    },
+
+    watchNewestBlocks() {
+      let hasNewestBlocks = false;
+      call('confirmNewestBlocks').then(
+        (result) => (hasNewestBlocks = result === true),
+        () => {}, // A channel that has stopped cannot rule out newer blocks.
+      );
+      return () => hasNewestBlocks;
+    },
+
+    signForClient: (data, nonce) =>
+      state.signsAs && signer && signAs(state.signsAs, signer, channel, data, nonce),
+
+    submit(list, { wait, timeoutMs, signal, needsItems = true }) {
+      if (stopped.aborted) return Promise.reject(stopped.reason);
+      const { id, result } = expectResult(list.length, signal);
+      // A large list has a message of its own. Small ones share a buffer, until all are answered.
+      if (unsent.bytes + list.length > smallListBytesMax) sendLists();
+      unsent.heads.push([id, list.length, wait, signal?.aborted ? 0 : timeoutMs, needsItems]);
+      unsent.lists.push(list);
+      unsent.bytes += list.length;
+      if (unsent.bytes > smallListBytesMax) sendLists();
+      else if (unsent.lists.length === 1) setImmediate(sendLists);
+      return result;
+    },
+
+    ...forward(
+      'findSignedForClient',
+      'findUnsearchableBlock',
+      'transaction',
+      'record',
+      'claim',
+      'configBlocks',
+      'summaryPiece',
+      'cluster',
+      'statistics',
+      'scrub',
+      'evidence',
+    ),
+    ledger: forward('block', 'blocks', 'numberOf', 'findBlockByTime', 'findBlocksByCreator'),
+    transparencyLog: forward('readCheckpoint', 'proveEntry', 'readTile'),
+    administration: state.isAdministered
+      ? forward(
+          'admitsNewcomer',
+          'installation',
+          'restart',
+          'takeRestartStep',
+          'reportVotedBlocks',
+          'checkVotedBlocks',
+        )
+      : undefined,
   };
+  return { port: channelPort, onMessage, callsNamed };
 }
 
 function toListResult([count, rejectedCount, isComplete, items]: SentListResult): ListResult {

@@ -15,7 +15,7 @@ import type { LogEntry } from '../../observability/log.ts';
 import { withAllCores } from '../../runtime/cores.ts';
 import { freeVerifierPlacesOf } from '../../verification/verifier-places.ts';
 import type { ToMirror, ToProxy } from './channel-mirror.ts';
-import { ChannelProxy, type ProxyOptions } from './channel-proxy.ts';
+import { type ChannelProxy, createChannelProxy, type ProxyOptions } from './channel-proxy.ts';
 import type { ChannelRun, RunEvent, RunningChannel, RunStart } from './channel-run.ts';
 import type { ThreadCalls } from './thread-calls.ts';
 
@@ -74,9 +74,9 @@ export class ChannelThreads {
       else if (message.kind === 'log') log({ ...message.entry, channel: name });
       else if (message.kind === 'open') {
         const { state, callNames } = message.channel;
-        proxy = new ChannelProxy(state, port, stopping.signal, { ...start, beforeCall: refresh });
+        proxy = createChannelProxy(state, port, stopping.signal, { ...start, beforeCall: refresh });
         const calls = proxy.callsNamed(callNames) as Calls & Pick<RunningChannel<Calls>, 'metrics'>;
-        onEvent({ kind: 'open', channel: { port: proxy, calls, metrics: calls.metrics } });
+        onEvent({ kind: 'open', channel: { port: proxy.port, calls, metrics: calls.metrics } });
       } else {
         if (message.kind === 'checks') refresh();
         if (message.kind === 'failed' || message.kind === 'closed') stop();

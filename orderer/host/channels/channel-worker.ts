@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort } from 'node:worker_threads';
 import type { Log, LogEntry } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
-import { ChannelMirror } from './channel-mirror.ts';
+import { mirrorChannel } from './channel-mirror.ts';
 import { type ChannelKind, runChannel } from './channel-run.ts';
 import type { RunRequest, ToMain, ToThread } from './channel-threads.ts';
 import type { ThreadCalls } from './thread-calls.ts';
@@ -41,7 +41,7 @@ function serve({ kindUrl, setup, hasDebugLog, port, ...start }: RunRequest): voi
       context.signal.aborted ? undefined : (await import(kindUrl)).openKind(context),
     );
   let newestSetup = setup;
-  let mirror: ChannelMirror | undefined;
+  let mirror: ReturnType<typeof mirrorChannel> | undefined;
 
   const run = runChannel(
     kind,
@@ -50,7 +50,7 @@ function serve({ kindUrl, setup, hasDebugLog, port, ...start }: RunRequest): voi
       if (event.kind === 'open') {
         const { port: api, calls: own, metrics } = event.channel;
         const calls = { ...own, metrics };
-        mirror = new ChannelMirror(api, port, calls);
+        mirror = mirrorChannel(api, port, calls);
         send({ kind: 'open', channel: { state: mirror.state, callNames: Object.keys(calls) } });
       } else if (event.kind === 'failed') {
         // The cause of an error may hold values that cannot be sent.
