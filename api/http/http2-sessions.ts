@@ -34,7 +34,7 @@ const windowBytes = 1 << 20;
 const stalledTimeoutMs = 300_000;
 
 /**
- * A server that listens to all of these does not send `100 Continue` itself. `body-reader.ts` does that, once the
+ * A server that listens to all of these does not send `100 Continue` itself. `bodies.ts` does that, once the
  * headers are accepted.
  */
 export const requestEvents = ['request', 'checkContinue', 'checkExpectation'];

@@ -5,7 +5,8 @@ import { connect as connectHttp2 } from 'node:http2';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import t from 'tap';
-import { BodyReader } from '../../api/rest/body-reader.ts';
+import { defaultLimits } from '../../api/http/limits.ts';
+import { createBodyReader } from '../../api/rest/bodies.ts';
 import { readSubmission } from '../../api/rest/submission.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
 import { startTestApi } from '../support/test-api.ts';
@@ -89,14 +90,18 @@ t.test('HTTP/2: stalled requests without a token do not keep out a client', asyn
 t.test(
   'body reader: holds little for a body that has begun, and nothing for a rejected one',
   async (t) => {
-    const reader = new BodyReader({ bodyBytesMax: 32 << 20, unfinishedBodyBytesMax: 2 << 20 });
+    const readBody = createBodyReader({
+      ...defaultLimits,
+      bodyBytesMax: 32 << 20,
+      unfinishedBodyBytesMax: 2 << 20,
+    });
     const requests: EventEmitter[] = [];
     const bytesAfter = async (chunk: Buffer): Promise<number> => {
       for (let count = 0; count < 100; count++) {
         const request = Object.assign(new EventEmitter(), {
           headers: { 'content-length': '1048576' },
         });
-        void reader.read(request as IncomingMessage, {} as ServerResponse);
+        void readBody(request as IncomingMessage, {} as ServerResponse);
         requests.push(request);
         request.emit('data', chunk);
       }
