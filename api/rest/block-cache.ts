@@ -5,13 +5,15 @@
 import { LRUCache } from 'lru-cache';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import type { BlockRecord } from '../../ledger/block-record.ts';
+import { parseCertificate } from '../../ledger/certificate.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import type { BlockNumber, Place } from '../../ledger/types.ts';
+import { describeHeader } from '../formats/header-json.ts';
 import type { PlaceJson } from '../formats/json-types.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import type { ChannelPort, Unreadable } from '../port.ts';
-import { type BlockHead, blockText, placeIn, placeJson, toBlockHead } from './block-head.ts';
+import { type BlockHead, blockText, placeIn, placeJson } from './block-head.ts';
 import { base64, formatNumber, hex } from './text.ts';
 
 /** How much of its transactions the JSON of a block contains. */
@@ -100,52 +102,48 @@ function bytesOf(entry: Entry): number {
 
 let cacheCount = 0;
 
-/** The blocks of one channel. */
-export class BlockCache {
-  readonly #port: ChannelPort;
-  readonly #sha256: Crypto['sha256'];
-  readonly #cache: SharedCache;
-  /** Not the name of the channel: after its removal, another chain may get that name. */
-  readonly #keyPrefix = `${cacheCount++} `;
+export type BlockCache = ReturnType<typeof createBlockCache>;
 
-  constructor(port: ChannelPort, sha256: Crypto['sha256'], cache: SharedCache) {
-    this.#port = port;
-    this.#sha256 = sha256;
-    this.#cache = cache;
-  }
+/** The blocks of one channel. */
+export function createBlockCache(port: ChannelPort, sha256: Crypto['sha256'], cache: SharedCache) {
+  /** Not the name of the channel: after its removal, another chain may get that name. */
+  const keyPrefix = `${cacheCount++} `;
 
   /** From the ledger's database: the block is not read. */
-  readHead(number: BlockNumber): Promise<BlockHead | Problem> {
-    return this.#fetch(`head ${number}`, () => this.#loadHead(number));
+  function readHead(number: BlockNumber): Promise<BlockHead | Problem> {
+    return fetchEntry(`head ${number}`, () => loadHead(number));
   }
 
   /** The place of a certified transaction, with hash and time of its block if these can be read. */
-  async readPlace(place: Place): Promise<PlaceJson> {
-    const head = await this.readHead(place.block);
+  async function readPlace(place: Place): Promise<PlaceJson> {
+    const head = await readHead(place.block);
     return isProblem(head) ? placeJson(place) : placeIn(head, place.index);
   }
 
   /** If the block is pruned or damaged, the next one may still have its hash. */
-  async readHash(number: BlockNumber): Promise<string | Problem> {
-    const head = await this.readHead(number);
+  async function readHash(number: BlockNumber): Promise<string | Problem> {
+    const head = await readHead(number);
     if (!isProblem(head)) return head.header.hash;
-    const next = await this.readHead(number + 1);
+    const next = await readHead(number + 1);
     return isProblem(next) ? head : next.header.previousHash;
   }
 
-  read(number: BlockNumber): Promise<ParsedBlock | Problem> {
-    return this.#fetch(`block ${number}`, () => this.#loadBlock(number));
+  function read(number: BlockNumber): Promise<ParsedBlock | Problem> {
+    return fetchEntry(`block ${number}`, () => loadBlock(number));
   }
 
   /** Reads the block only if its transactions are needed. */
-  async readView(number: BlockNumber, detail: TransactionDetail): Promise<BlockView | Problem> {
+  async function readView(
+    number: BlockNumber,
+    detail: TransactionDetail,
+  ): Promise<BlockView | Problem> {
     if (detail === 'none') {
-      const head = await this.readHead(number);
+      const head = await readHead(number);
       if (isProblem(head)) return head;
       const text = blockText(head);
       return { head, text: () => text, textLength: () => text.length };
     }
-    const block = await this.read(number);
+    const block = await read(number);
     if (isProblem(block)) return block;
     const { head } = block;
     return { head, text: () => block.toJson(detail), textLength: () => block.jsonLength(detail) };
@@ -155,13 +153,13 @@ export class BlockCache {
    * The config blocks between block 0 and block `number`, oldest first. With them, a verifier that trusts only block 0 can
    * derive the consenters of a later block. The search goes backwards: each block names the newest config block up to itself.
    */
-  async readConfigsBelow(number: BlockNumber): Promise<Uint8Array[] | Problem> {
+  async function readConfigsBelow(number: BlockNumber): Promise<Uint8Array[] | Problem> {
     const configBlocks: Uint8Array[] = [];
     for (let next = number - 1; next > 0;) {
-      const head = await this.readHead(next);
+      const head = await readHead(next);
       if (isProblem(head)) return head;
       if (head.lastConfig === 0) break;
-      const configBlock = await this.read(head.lastConfig);
+      const configBlock = await read(head.lastConfig);
       if (isProblem(configBlock)) return configBlock;
       configBlocks.unshift(configBlock.bytes);
       next = head.lastConfig - 1;
@@ -169,48 +167,56 @@ export class BlockCache {
     return configBlocks;
   }
 
-  clear(): void {
-    for (const key of [...this.#cache.keys()])
-      if (key.startsWith(this.#keyPrefix)) this.#cache.delete(key);
+  function clear(): void {
+    for (const key of [...cache.keys()]) if (key.startsWith(keyPrefix)) cache.delete(key);
   }
 
-  #fetch<T extends Entry>(name: string, load: () => Promise<T>): Promise<T> {
-    return this.#cache.fetch(this.#keyPrefix + name, { context: load }) as Promise<T>;
+  function fetchEntry<T extends Entry>(name: string, load: () => Promise<T>): Promise<T> {
+    return cache.fetch(keyPrefix + name, { context: load }) as Promise<T>;
   }
 
-  async #loadHead(number: BlockNumber): Promise<BlockHead | Problem> {
-    const record = number < this.#port.height ? await this.#port.record(number) : undefined;
-    return record === undefined || 'kind' in record
-      ? this.#problemOf(number, record)
-      : this.#toHead(record);
+  async function loadHead(number: BlockNumber): Promise<BlockHead | Problem> {
+    const record = number < port.height ? await port.record(number) : undefined;
+    return record === undefined || 'kind' in record ? problemOf(number, record) : toHead(record);
   }
 
-  async #loadBlock(number: BlockNumber): Promise<ParsedBlock | Problem> {
-    const stored = number < this.#port.height ? await this.#port.ledger.block(number) : undefined;
-    if (stored?.kind !== 'block') return this.#problemOf(number, stored);
+  async function loadBlock(number: BlockNumber): Promise<ParsedBlock | Problem> {
+    const stored = number < port.height ? await port.ledger.block(number) : undefined;
+    if (stored?.kind !== 'block') return problemOf(number, stored);
     const { bytes } = stored;
     const block = parseBlock(bytes);
     if (block === undefined) return damagedProblem(number, 'it cannot be parsed');
     const { header, metadata, data } = block;
-    const head = this.#toHead({
+    const head = toHead({
       number,
-      hash: hex(headerHash(this.#sha256, header)),
+      hash: hex(headerHash(sha256, header)),
       header,
       metadata,
       count: data.length,
       size: bytes.length,
     });
-    return isProblem(head) ? head : new ParsedBlock(this.#sha256, head, bytes, data);
+    return isProblem(head) ? head : new ParsedBlock(sha256, head, bytes, data);
   }
 
-  #toHead(record: Omit<BlockRecord, 'timeMs'>): BlockHead | Problem {
-    const head = toBlockHead(this.#sha256, record, this.#port.writersAt(record.number));
-    return head ?? damagedProblem(record.number, 'its certificate cannot be parsed');
+  function toHead({
+    number,
+    hash,
+    header,
+    metadata,
+    count,
+    size,
+  }: Omit<BlockRecord, 'timeMs'>): BlockHead | Problem {
+    const certificate = parseCertificate(metadata);
+    if (certificate === undefined)
+      return damagedProblem(number, 'its certificate cannot be parsed');
+    const json = describeHeader(header, hash, certificate, port.writersAt(number));
+    const etagPrefix = `${hash.slice(0, 16)}.${hex(sha256(...metadata)).slice(0, 16)}`;
+    return { number, lastConfig: certificate.lastConfig, header: json, count, size, etagPrefix };
   }
 
-  #problemOf(number: BlockNumber, found: Unreadable | undefined): Problem {
+  function problemOf(number: BlockNumber, found: Unreadable | undefined): Problem {
     if (found?.kind === 'damaged') return damagedProblem(number, found.why);
-    const { height, oldest } = this.#port.chain();
+    const { height, oldest } = port.chain();
     const extensions = { height: String(height), oldest: String(oldest) };
     if (number >= height) {
       return problem(
@@ -223,6 +229,8 @@ export class BlockCache {
       ? problem('pruned', `Block ${number} was pruned; the oldest block is ${oldest}.`, extensions)
       : problem('catching-up', `Block ${number} is being fetched from other orderers.`, extensions);
   }
+
+  return { readHead, readPlace, readHash, read, readView, readConfigsBelow, clear };
 }
 
 function damagedProblem(number: BlockNumber, reason: string): Problem {

@@ -1,13 +1,9 @@
 /** What the API says about a block apart from its transactions. The block's record suffices for it. */
 
-import type { BlockRecord } from '../../ledger/block-record.ts';
-import { parseCertificate } from '../../ledger/certificate.ts';
-import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { BlockNumber, Place } from '../../ledger/types.ts';
-import { describeHeader } from '../formats/header-json.ts';
 import type { BlockJson, HeaderJson, PlaceJson } from '../formats/json-types.ts';
 import type { BlockSummary } from '../port.ts';
-import { formatTime, hex } from './text.ts';
+import { formatTime } from './text.ts';
 
 export type BlockHead = {
   readonly number: BlockNumber;
@@ -23,20 +19,6 @@ export type BlockHead = {
    */
   readonly etagPrefix: string;
 };
-
-/** Undefined if the certificate cannot be parsed. */
-export function toBlockHead(
-  sha256: Crypto['sha256'],
-  { number, hash, header, metadata, count, size }: Omit<BlockRecord, 'timeMs'>,
-  writers: 'listed' | 'anyone',
-): BlockHead | undefined {
-  const certificate = parseCertificate(metadata);
-  if (certificate === undefined) return undefined;
-  const { lastConfig } = certificate;
-  const json = describeHeader(header, hash, certificate, writers);
-  const etagPrefix = `${hash.slice(0, 16)}.${hex(sha256(...metadata)).slice(0, 16)}`;
-  return { number, lastConfig, header: json, count, size, etagPrefix };
-}
 
 export const placeJson = ({ block, index }: Place): PlaceJson => ({ number: String(block), index });
 

@@ -31,9 +31,7 @@ export async function resolveStart(
 ): Promise<BlockNumber | Problem | undefined> {
   if (start === 'latest') return Math.max(0, port.height - 1);
   if (start === 'oldest') return port.chain().oldest;
-  if (!isTime(start)) return Number(start);
-  const timeMs = parseTime(start, parameterName);
-  return typeof timeMs === 'object' ? timeMs : findFirstBlock(port, timeMs, start);
+  return isTime(start) ? findFirstBlock(port, start, parameterName) : Number(start);
 }
 
 /**
@@ -48,28 +46,25 @@ export async function resolveNewest(
   if (name === 'latest') return Infinity;
   if (name === 'oldest') return port.chain().oldest;
   if (!isTime(name)) return Number(name);
-  const timeMs = parseTime(name, parameterName);
-  if (typeof timeMs === 'object') return timeMs;
-  const later = await findFirstBlock(port, timeMs + 1, name);
+  const later = await findFirstBlock(port, name, parameterName, 1);
   return typeof later === 'object' ? later : (later ?? Infinity) - 1;
 }
 
+/** The first block from `laterMs` after this time on. */
 async function findFirstBlock(
   port: ChannelPort,
-  timeMs: number,
-  name: string,
+  time: string,
+  parameterName: string,
+  laterMs = 0,
 ): Promise<BlockNumber | Problem | undefined> {
-  const number = await port.ledger.findBlockByTime(timeMs);
+  const [timeMs, day] = [Date.parse(time), time.slice(0, 10)];
+  // `Date.parse` alone would take 30 February for a day in March.
+  if (Number.isNaN(timeMs) || !new Date(day).toISOString().startsWith(day))
+    return schemaProblem(parameterName, 'this date or time does not exist');
+  const number = await port.ledger.findBlockByTime(timeMs + laterMs);
   const { oldest, height } = port.chain();
   if (number === undefined || number > oldest || oldest === 0) return number;
   // A client that reads from this time on would miss transactions without noticing it.
-  const detail = `The first block from ${name} on may have been pruned; the oldest block is ${oldest}.`;
+  const detail = `The first block from ${time} on may have been pruned; the oldest block is ${oldest}.`;
   return problem('pruned', detail, { height: String(height), oldest: String(oldest) });
-}
-
-/** `Date.parse` alone would take 30 February for a day in March. */
-function parseTime(text: string, parameterName: string): number | Problem {
-  const [timeMs, day] = [Date.parse(text), text.slice(0, 10)];
-  if (!Number.isNaN(timeMs) && new Date(day).toISOString().startsWith(day)) return timeMs;
-  return schemaProblem(parameterName, 'this date or time does not exist');
 }

@@ -13,15 +13,16 @@ import {
   type KnownBlock,
   parsePosition,
 } from '../formats/positions.ts';
-import { isProblem, type Problem, schemaProblem } from '../http/errors.ts';
+import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
 import { formatEvent, formatId, retryText } from '../http/event-stream.ts';
 import type { Limits } from '../http/limits.ts';
 import { type HandlerResult, noContent } from '../http/responses.ts';
 import type { CancelSignal, ChannelPort } from '../port.ts';
+import { confirmNewestBlocks } from '../waits.ts';
 import type { BlockCache } from './block-cache.ts';
 import { isTime, resolveStart } from './block-names.ts';
 import type { ChannelContext } from './channel-contexts.ts';
-import { checkKnownBlock } from './position-check.ts';
+import { formatNumber } from './text.ts';
 
 /** `index`: of the first transaction in block `from`. `until`: the last block. */
 type StreamRange = {
@@ -112,6 +113,36 @@ export function readCursor(
     ? 'an id of this stream'
     : 'a block number, or a number, @ and a hash';
   return schemaProblem(lastEventId ? 'Last-Event-ID' : 'after', `must be ${expected}`);
+}
+
+/**
+ * Compares the hash in a follower's position with the chain of this orderer.
+ * `present`: the chain has this block. `unknown`: this orderer has too few blocks, and may only be
+ * behind the others. A problem: the chain lacks the block, or its hash cannot be read.
+ */
+export async function checkKnownBlock(
+  { port, blockCache }: ChannelContext,
+  { number, hash }: KnownBlock,
+  signal: CancelSignal,
+): Promise<'present' | 'unknown' | Problem> {
+  const hasNewestBlocks = number >= port.height && (await confirmNewestBlocks(port, signal));
+  const { height } = port;
+  const historyReplaced = (finding: string): Problem =>
+    problem(
+      'history-replaced',
+      `${finding}: the orderers were restored from a backup, the channel was created again, or the position is of another channel.`,
+      { height: String(height) },
+    );
+  if (number >= height) {
+    if (!hasNewestBlocks) return 'unknown';
+    return historyReplaced(
+      `The position is in block ${formatNumber(number)}, but the chain ends with block ${height - 1}`,
+    );
+  }
+  const actual = await blockCache.readHash(number);
+  if (typeof actual !== 'string') return actual;
+  if (actual === hash) return 'present';
+  return historyReplaced(`Block ${number} has the hash ${actual}, and not that of the position`);
 }
 
 /** Skips the blocks before a time that the chain may not have reached yet. */

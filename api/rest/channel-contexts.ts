@@ -3,7 +3,12 @@
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { ClientSignal } from '../http/client-signal.ts';
 import type { CancelSignal, ChannelPort, Port } from '../port.ts';
-import { BlockCache, createSharedCache, type SharedCache } from './block-cache.ts';
+import {
+  type BlockCache,
+  createBlockCache,
+  createSharedCache,
+  type SharedCache,
+} from './block-cache.ts';
 
 export type ChannelContext = {
   readonly port: ChannelPort;
@@ -54,7 +59,7 @@ export class ChannelContexts {
   }
 
   #create(port: ChannelPort): ChannelContext {
-    const blockCache = new BlockCache(port, this.#sha256, this.#cache);
+    const blockCache = createBlockCache(port, this.#sha256, this.#cache);
     const context = { port, heightWaiters: new HeightWaiters(port), blockCache };
     this.#contexts.set(port, context);
     port.stopped.addEventListener('abort', () => {

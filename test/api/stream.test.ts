@@ -1,6 +1,6 @@
 import t from 'tap';
 import { defaultLimits } from '../../api/http/limits.ts';
-import { BlockCache, createSharedCache } from '../../api/rest/block-cache.ts';
+import { createBlockCache, createSharedCache } from '../../api/rest/block-cache.ts';
 import { streamChain } from '../../api/rest/chain-stream.ts';
 import { HeightWaiters } from '../../api/rest/channel-contexts.ts';
 import { blockEvents } from '../../api/rest/routes/stream.ts';
@@ -110,7 +110,7 @@ t.test('stream: follows the chain, with heartbeats while there is no new block',
 t.test('stream: a slow client gets the number of the next block', async (t) => {
   const port = new FakeChannel({});
   port.extend(writer.envelope('a'));
-  const blockCache = new BlockCache(port, nodeCrypto.sha256, createSharedCache(0));
+  const blockCache = createBlockCache(port, nodeCrypto.sha256, createSharedCache(0));
   const channel = { port, blockCache, heightWaiters: new HeightWaiters(port) };
   const never = new AbortController().signal;
   const chunks = streamChain(

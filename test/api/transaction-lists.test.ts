@@ -2,7 +2,11 @@ import { createHash, createPublicKey } from 'node:crypto';
 import t from 'tap';
 import { unrestrictedClient } from '../../api/access/roles.ts';
 import { defaultLimits } from '../../api/http/limits.ts';
-import { BlockCache, createSharedCache, type ParsedBlock } from '../../api/rest/block-cache.ts';
+import {
+  createBlockCache,
+  createSharedCache,
+  type ParsedBlock,
+} from '../../api/rest/block-cache.ts';
 import type { BlockHead } from '../../api/rest/block-head.ts';
 import { streamChain } from '../../api/rest/chain-stream.ts';
 import { HeightWaiters } from '../../api/rest/channel-contexts.ts';
@@ -154,7 +158,7 @@ t.test('transactions: a page ends before a damaged block, and the next one names
 t.test('transaction scan: lets the event loop run within a large block', async (t) => {
   const port = new FakeChannel({});
   port.extend(...Array.from({ length: 4 }, () => ann.envelope(new Uint8Array(200_000))));
-  const block = (await new BlockCache(port, nodeCrypto.sha256, createSharedCache(0)).read(
+  const block = (await createBlockCache(port, nodeCrypto.sha256, createSharedCache(0)).read(
     1,
   )) as ParsedBlock;
   const scan = new TransactionScan(nodeCrypto.sha256, { decode: undefined, hasPlace: false });
@@ -191,7 +195,7 @@ t.test('transaction stream: resumes after each id, also within a block', async (
 
 t.test('transaction stream: a slow client gets the position within the block', async (t) => {
   const port = new FakeChannel({});
-  const blockCache = new BlockCache(port, nodeCrypto.sha256, createSharedCache(0));
+  const blockCache = createBlockCache(port, nodeCrypto.sha256, createSharedCache(0));
   const channel = { port, blockCache, heightWaiters: new HeightWaiters(port) };
   const format = {
     hasIndexes: true,

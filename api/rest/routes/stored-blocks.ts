@@ -9,11 +9,10 @@ import { blocksType } from '../../http/media-types.ts';
 import { type HandlerResult, httpResponse, noStore } from '../../http/responses.ts';
 import type { CancelSignal } from '../../port.ts';
 import { resolveBlock } from '../block-names.ts';
-import { readCursor } from '../chain-stream.ts';
+import { checkKnownBlock, readCursor } from '../chain-stream.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
 import { beginsWithNewest } from '../list-range.ts';
-import { checkKnownBlock } from '../position-check.ts';
 import { unconfirmedProblem } from '../read-waits.ts';
 import {
   blockStart,
