@@ -23,9 +23,9 @@ import {
 } from './parsers.ts';
 import {
   type ConfigSources,
+  createSettingsReader,
   parseSetting,
   SettingsError,
-  SettingsReader,
 } from './settings-reader.ts';
 
 export type OrdererConfig = ReturnType<typeof loadConfig>;
@@ -33,7 +33,7 @@ export type OrdererConfig = ReturnType<typeof loadConfig>;
 /** Throws a SettingsError if a setting is unknown or invalid, or if two contradict each other. */
 export function loadConfig(sources: ConfigSources) {
   const { home } = sources;
-  const settings = new SettingsReader(sources);
+  const settings = createSettingsReader(sources);
   const optionalPath = optional((value) => resolve(home, nonEmptyString(value)));
   const certificateFile = settings.read('tls.certificateFile', optionalPath, '');
   const scheme = certificateFile === undefined ? 'http' : 'https';
@@ -88,11 +88,7 @@ export function loadConfig(sources: ConfigSources) {
     }),
     operations: Object.freeze({
       /** Address of `/metrics`, for operators only. Empty: not served. */
-      listen: settings.read(
-        'operations.listen',
-        (address) => (address === '' ? undefined : parseAddress(address)),
-        '',
-      ),
+      listen: settings.read('operations.listen', optional(parseAddress), ''),
     }),
     /** For the API and the operations port, in PEM format. The files are read again when they change. */
     tls: Object.freeze({
@@ -151,7 +147,7 @@ function checkAddresses({ id, transport }: OrdererConfig): void {
       continue;
     }
     // Limit of the kernel: the size of sun_path without the terminating zero.
-    if (new TextEncoder().encode(address).length > 107) {
+    if (Buffer.byteLength(address) > 107) {
       throw new SettingsError(
         `transport.addresses.${peer} is longer than 107 bytes, the limit for the path of a socket`,
       );

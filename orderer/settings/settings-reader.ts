@@ -44,49 +44,40 @@ export function inSetting<T>(context: string, action: () => T): T {
 }
 
 /** Reads settings from their sources, and remembers which names exist. */
-export class SettingsReader {
-  readonly #file: ReadonlyMap<string, unknown>;
-  readonly #sources: ConfigSources;
-  readonly #knownNames = new Set<string>();
+export function createSettingsReader({ home, file, environment, flags }: ConfigSources) {
+  const inFile = new Map(flatten(parseObject(file)));
+  const knownNames = new Set<string>();
 
-  constructor(sources: ConfigSources) {
-    this.#sources = sources;
-    this.#file = new Map(flatten(parseObject(sources.file)));
-  }
-
-  read<T>(name: string, read: Parser<T>, defaultValue?: unknown): T {
-    this.#knownNames.add(name);
-    const { flags, environment } = this.#sources;
+  function read<T>(name: string, parse: Parser<T>, defaultValue?: unknown): T {
+    knownNames.add(name);
     const environmentVariable = environmentVariableOf(name);
-    const [value, source] = [
-      [flags[name], `--${name}`],
-      [environment[environmentVariable], environmentVariable],
-      [this.#file.get(name), `${name} in orderer.json`],
-      [defaultValue, name],
-    ].find(([found]) => found !== undefined) ?? [undefined, name];
+    const [value, source] =
+      [
+        [flags[name], `--${name}`],
+        [environment[environmentVariable], environmentVariable],
+        [inFile.get(name), `${name} in orderer.json`],
+        [defaultValue, name],
+      ].find(([found]) => found !== undefined) ?? [];
     if (value === undefined) throw new SettingsError(`${name} is missing in orderer.json`);
-    return parseSetting(String(source), read, value);
+    return parseSetting(String(source), parse, value);
   }
 
-  path(name: string, defaultValue: string): string {
-    return resolve(this.#sources.home, this.read(name, nonEmptyString, defaultValue));
-  }
+  return {
+    read,
+    path: (name: string, defaultValue: string) =>
+      resolve(home, read(name, nonEmptyString, defaultValue)),
+    spell: (name: string) => name,
 
-  spell(name: string): string {
-    return name;
-  }
-
-  /**
-   * Throws if the file or the flags have unknown names. Unknown environment variables are ignored.
-   */
-  rejectUnknown(): void {
-    for (const name of [...Object.keys(this.#sources.flags), ...this.#file.keys()]) {
-      if (this.#knownNames.has(name)) continue;
-      throw new SettingsError(
-        `unknown setting "${name}"; did you mean "${closest(name, [...this.#knownNames])}"?`,
-      );
-    }
-  }
+    /** Throws if the file or the flags have unknown names. Unknown environment variables are ignored. */
+    rejectUnknown(): void {
+      for (const name of [...Object.keys(flags), ...inFile.keys()]) {
+        if (knownNames.has(name)) continue;
+        throw new SettingsError(
+          `unknown setting "${name}"; did you mean "${closest(name, [...knownNames])}"?`,
+        );
+      }
+    },
+  };
 }
 
 /** `api.signForClients` → `VERBATIM_API_SIGN_FOR_CLIENTS` */
