@@ -138,6 +138,13 @@ export type ChainStatus = {
 
 export type Check = Omit<CheckJson, 'status'> & { readonly name: string; readonly pass: boolean };
 
+export const failedCheck = (name: string, observed: string, hint: string): Check => ({
+  name,
+  pass: false,
+  observed,
+  hint,
+});
+
 export const passesAll = (checks: readonly Check[]): boolean => checks.every(({ pass }) => pass);
 
 /** The checks that fail, each with its cause. */
@@ -230,16 +237,11 @@ export interface ChannelPort {
   evidence(): Promise<readonly Evidence[]>;
 }
 
-/** What an orderer has on its machine. */
-export type Installation = Omit<InstallationJson, 'keys'> & {
-  /** The keys that it can read. `proof`: the signature of `keyProofMessage`. */
-  readonly keys: readonly { readonly publicKey: string; readonly proof: Uint8Array }[];
-};
-
 export interface Administration {
   /** True if the packed proposal is approved and current, and has a card with this key, which is PEM. */
   admitsNewcomer(key: string, proposal: Uint8Array): Promise<boolean>;
-  installation(challenge: string): Promise<Installation>;
+  /** The `proof` of each key is its signature of `keyProofMessage`. */
+  installation(challenge: string): Promise<InstallationJson>;
   /**
    * With an approval, announces a restart block of the administrators. Without one, appends it.
    * Returns why not, if it is rejected.

@@ -26,7 +26,7 @@ import {
 import type { Limits } from './limits.ts';
 import { rawProblemResponse, sendProblem } from './respond.ts';
 import { hostPattern } from './simple-head.ts';
-import { createTlsAcceptor, type TlsCredentials } from './tls-handshakes.ts';
+import { type Accept, createTlsAcceptor, type TlsCredentials } from './tls-handshakes.ts';
 
 export type HttpServerOptions = {
   /** Undefined: plain HTTP. */
@@ -34,7 +34,7 @@ export type HttpServerOptions = {
   /** Undefined: the server accepts no key connections. */
   readonly getKeys?: KeyAcceptorOptions['getKeys'] | undefined;
   /** Gets each connection of HTTP/1.1 first. It serves the connection, or gives it to Node's server later. */
-  readonly accept?: (socket: Socket, serveByNode: (socket: Socket) => void) => void;
+  readonly accept?: (socket: Socket, serveByNode: Accept) => void;
 };
 
 const nodeOptionsOf = (limits: Limits) => ({
@@ -66,7 +66,7 @@ export function createHttpServer(
   const serveByNode = (socket: Socket): void => void nodeListener?.call(server, socket);
   const serveHttp1 = (socket: Socket, handOver = serveByNode): void =>
     accept && !isExcessConnection(socket) ? accept(socket, handOver) : serveByNode(socket);
-  const acceptKeysOr = (onOther: (socket: Socket) => void) =>
+  const acceptKeysOr = (onOther: Accept) =>
     getKeys === undefined
       ? onOther
       : createKeyAcceptor({

@@ -10,6 +10,7 @@ import { attempt } from '../../base/attempt.ts';
 import { oncePerObject } from '../../base/per-object.ts';
 import { type KeyIdentity, keyProtocols, readAttachment } from '../formats/key-certificate.ts';
 import {
+  type Accept,
   createTlsAcceptor,
   handshakeRecord,
   type TlsCredentials,
@@ -22,8 +23,6 @@ export type ProvedKey = {
   readonly pem: string;
   readonly attachment: Uint8Array | undefined;
 };
-
-type Accept = (socket: Socket) => void;
 
 export type KeyAcceptorOptions = {
   /** The keys of this orderer. Each stays the same object until it changes. */

@@ -29,6 +29,9 @@ export type TlsRules = {
   readonly onFailure: (socket: Socket, why: string) => void;
 };
 
+/** Takes over a connection. */
+export type Accept = (socket: Socket) => void;
+
 type TlsOptions = {
   /** Returns the same object until the credentials change. */
   readonly getCredentials: () => TlsCredentials;
@@ -44,8 +47,7 @@ const plainHttpProblem = problem(
   'This port uses TLS: begin the URL with https.',
 );
 
-/** Returns the function that accepts a socket. */
-export function createTlsAcceptor(options: TlsOptions): (socket: Socket) => void {
+export function createTlsAcceptor(options: TlsOptions): Accept {
   const { getCredentials, timeoutMs, onConnection } = options;
 
   /** A server that never listens. A new one does not resume the sessions of the previous one. */

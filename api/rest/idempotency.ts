@@ -156,13 +156,12 @@ function conflictProblem(
   extensions: Problem['extensions'] = {},
   hasRivals = false,
 ): Problem {
-  const detail = `Transaction ${id} was submitted with this key, and has other data.`;
-  if (!hasRivals) return problem('idempotency-conflict', detail, { id, ...extensions });
-  const rival =
-    'Another orderer got the key at the same time, so this data may be in a later transaction.';
-  return problem('idempotency-conflict', `${detail} ${rival}`, {
-    id,
-    ...extensions,
-    outcome: 'unknown',
-  });
+  const rival = hasRivals
+    ? ' Another orderer got the key at the same time, so this data may be in a later transaction.'
+    : '';
+  return problem(
+    'idempotency-conflict',
+    `Transaction ${id} was submitted with this key, and has other data.${rival}`,
+    { id, ...extensions, ...(hasRivals && { outcome: 'unknown' }) },
+  );
 }

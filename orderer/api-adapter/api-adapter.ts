@@ -14,6 +14,7 @@ import type {
   TransactionStatus,
   Unreadable,
 } from '../../api/port.ts';
+import { oncePerObject } from '../../base/per-object.ts';
 import { pollUntil } from '../../base/waits.ts';
 import { type BlockRecord, readSignedValue } from '../../ledger/block-record.ts';
 import { type Claim, createClaim } from '../../ledger/claim.ts';
@@ -48,11 +49,15 @@ export type ChannelState = Pick<ChannelPort, 'isCatchingUp' | 'isPoolFull' | 'en
 /** An orderer that has appended a config block begins its epoch within this time. */
 const handoverWaitMs = 1_500;
 
+/** The `publicKeyId` of each orderer. The same config gives the same array. */
+export const ordererKeysOf = oncePerObject(({ consenters }: ChannelConfig) =>
+  consenters.flatMap(({ identity }) => publicKeyId(identity) ?? []),
+);
+
 export class ChannelApi implements ChannelPort {
   /** Is called at the end of each turn of the channel. Set by the mirror, if the channel has one. */
   onChange: (() => void) | undefined;
   readonly #dependencies: ApiDependencies;
-  #listed: { readonly config: ChannelConfig; readonly keys: readonly string[] } | undefined;
   readonly channel: string;
   readonly stopped: CancelSignal;
   readonly ledger: LedgerReads;
@@ -74,13 +79,7 @@ export class ChannelApi implements ChannelPort {
   }
 
   get ordererKeys(): readonly string[] {
-    const config = this.#dependencies.epochs.configs.newest;
-    if (this.#listed?.config !== config)
-      this.#listed = {
-        config,
-        keys: config.consenters.flatMap(({ identity }) => publicKeyId(identity) ?? []),
-      };
-    return this.#listed.keys;
+    return ordererKeysOf(this.#dependencies.epochs.configs.newest);
   }
 
   get envelopeBytesMax(): number {

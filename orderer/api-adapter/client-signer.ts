@@ -3,6 +3,7 @@
  * a transaction follows from nonce and creator, so the indexes of the pool and the ledger suffice.
  */
 import type { SignedForClient } from '../../api/port.ts';
+import { oncePerObject } from '../../base/per-object.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
@@ -18,16 +19,9 @@ const creatorsMax = 256;
 
 export type SigningConsenter = Pick<Consenter, 'id' | 'mspId' | 'identity'>;
 
-const encodedCreators = new WeakMap<SigningConsenter, Uint8Array>();
-
-function creatorOf(consenter: SigningConsenter): Uint8Array {
-  let creator = encodedCreators.get(consenter);
-  if (creator === undefined) {
-    creator = serializedIdentity(consenter.mspId, consenter.identity);
-    encodedCreators.set(consenter, creator);
-  }
-  return creator;
-}
+const creatorOf = oncePerObject(({ mspId, identity }: SigningConsenter) =>
+  serializedIdentity(mspId, identity),
+);
 
 /** An envelope of type MESSAGE whose creator is this consenter. */
 export function signAs(

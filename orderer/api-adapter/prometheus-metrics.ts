@@ -85,7 +85,7 @@ function consensusMetrics({
     counter(
       'verbatim_fast_decisions_total',
       'Sequences that were decided on the fast path, since the start or the last config.',
-      channel.consensus.fastDecisions,
+      consensus.fastDecisions,
     ),
     counter('verbatim_envelopes_total', 'Certified envelopes.', metrics.get('envelopes')),
     counter(
@@ -108,21 +108,20 @@ function consensusMetrics({
 
 function peerMetrics({ epochs, store, metrics }: ApiDependencies): Metric[] {
   const { channel, self } = epochs;
-  const peers = channel.config.consenters
-    .map(({ id }, peer) => ({ id, peer }))
-    .filter(({ peer }) => peer !== self);
-  const perPeer = (numberOf: (peer: (typeof peers)[number]) => number): Metric['values'] =>
-    peers.map((peer) => ({ labels: { peer: peer.id }, value: numberOf(peer) }));
+  const perPeer = (numberOf: (peer: number) => number): Metric['values'] =>
+    channel.config.consenters.flatMap(({ id }, peer) =>
+      peer === self ? [] : { labels: { peer: id }, value: numberOf(peer) },
+    );
   return [
     gauge(
       'verbatim_peer_connected',
       '1 if the peer is connected.',
-      perPeer(({ peer }) => Number(channel.transport.isConnected(peer))),
+      perPeer((peer) => Number(channel.transport.isConnected(peer))),
     ),
     gauge(
       'verbatim_peer_lag_blocks',
       'Blocks that this orderer has and the peer lacks.',
-      perPeer(({ peer }) => Math.max(0, store.height - reportedHeight(channel, peer))),
+      perPeer((peer) => Math.max(0, store.height - reportedHeight(channel, peer))),
     ),
     counter(
       'verbatim_suspicions_total',

@@ -1,5 +1,5 @@
 /** The checks of `/readyz`. */
-import type { Check } from '../../api/port.ts';
+import { type Check, failedCheck } from '../../api/port.ts';
 import type { ApiDependencies } from './dependencies.ts';
 
 /** An orderer is not ready while a write to its journal takes this long. */
@@ -7,33 +7,29 @@ const slowDiskMs = 1_000;
 /** Nor while work has waited this long without a new block. */
 const stalledMsMax = 5_000;
 
-const missingSummary: Check = {
-  name: 'ledger',
-  pass: false,
-  observed: 'no summary',
-  hint: 'it lacks the remembered transactions of pruned blocks: if no other orderer has them, restore a backup',
-};
+const missingSummary = failedCheck(
+  'ledger',
+  'no summary',
+  'it lacks the remembered transactions of pruned blocks: if no other orderer has them, restore a backup',
+);
 
-const awaitedHistory: Check = {
-  name: 'start',
-  pass: false,
-  observed: 'not voting yet',
-  hint: 'it votes when the others have confirmed that its folder is not an old copy',
-};
+const awaitedHistory = failedCheck(
+  'start',
+  'not voting yet',
+  'it votes when the others have confirmed that its folder is not an old copy',
+);
 
-const awaitedBlocks: Check = {
-  name: 'start',
-  pass: false,
-  observed: 'blocks are missing',
-  hint: 'it is rebuilding the newest blocks from its journal, or fetching them from the others',
-};
+const awaitedBlocks = failedCheck(
+  'start',
+  'blocks are missing',
+  'it is rebuilding the newest blocks from its journal, or fetching them from the others',
+);
 
-const awaitedConnections: Check = {
-  name: 'start',
-  pass: false,
-  observed: 'connections are missing',
-  hint: 'it votes, and waits at most connectSeconds for the orderers that it has not reached yet',
-};
+const awaitedConnections = failedCheck(
+  'start',
+  'connections are missing',
+  'it votes, and waits at most connectSeconds for the orderers that it has not reached yet',
+);
 
 /**
  * A disruption budget stops the next orderer as soon as this one is ready, and the rest is a quorum only if all of it is
@@ -64,8 +60,9 @@ export function readinessChecks({
   if (self < 0) {
     const hint =
       'the channel config does not list this orderer with its key: it copies blocks and does not vote';
-    return [{ name: 'consenter', pass: false, observed: 'no', hint }];
+    return [failedCheck('consenter', 'no', hint)];
   }
+  const { view, requestedView } = consensus;
   const lag = readinessMonitor.lagOf(consensus);
   const { n, quorum } = config.faultModel;
   const isConnected = (peer: number): boolean => peer === self || transport.isConnected(peer);
@@ -94,12 +91,11 @@ export function readinessChecks({
     : `it may have lost votes, and ${epochs.recoveryWait}`;
   const hasNoSpare = notVoting.length > 0 && voters === quorum;
   const { conflict } = channel;
-  const history = {
-    name: 'history',
-    pass: false,
-    observed: `another block ${conflict}`,
-    hint: `the others have certified another block ${conflict}, because old copies of folders were started: see docs/backup.md, "Two chains"`,
-  };
+  const history = failedCheck(
+    'history',
+    `another block ${conflict}`,
+    `the others have certified another block ${conflict}, because old copies of folders were started: see docs/backup.md, "Two chains"`,
+  );
   // Otherwise a rolling restart would stop the next orderer before this one can take its place.
   const start = [
     consensus.isAwaitingPeerHistory && awaitedHistory,
@@ -136,12 +132,9 @@ export function readinessChecks({
     },
     {
       name: 'agreement',
-      pass: consensus.view === consensus.requestedView,
-      observed: `view ${consensus.view}`,
-      hint:
-        consensus.view === consensus.requestedView
-          ? ''
-          : `changing to view ${consensus.requestedView}`,
+      pass: view === requestedView,
+      observed: `view ${view}`,
+      hint: view === requestedView ? '' : `changing to view ${requestedView}`,
     },
     {
       name: 'lag',
@@ -171,12 +164,7 @@ export function readinessChecks({
 function keyCheck(problem: string | undefined): Check {
   return problem === undefined
     ? { name: 'key', pass: true, observed: 'usable', hint: '' }
-    : {
-        name: 'key',
-        pass: false,
-        observed: 'not usable',
-        hint: `this orderer does not vote, because ${problem}`,
-      };
+    : failedCheck('key', 'not usable', `this orderer does not vote, because ${problem}`);
 }
 
 function counterCheck({ counter, counterProblem }: ApiDependencies['epochs']): Check {

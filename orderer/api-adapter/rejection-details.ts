@@ -3,6 +3,7 @@
  * Admission returns a code only, because it validates thousands of envelopes at a time.
  */
 import type { RejectionCode } from '../../api/formats/json-types.ts';
+import { oncePerObject } from '../../base/per-object.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { hasHighS } from '../../ledger/crypto/strict-ecdsa.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
@@ -143,12 +144,6 @@ type Writer = { readonly mspId: string; readonly idBytes: Uint8Array };
 const creatorBytesMax = 8_192;
 const quotedCharactersMax = 64;
 
-/** The writers of each config, by the ID of their keys. A config may list thousands. */
-const writersByKey = new WeakMap<
-  readonly Uint8Array[],
-  ReadonlyMap<string | undefined, Writer[]>
->();
-
 /**
  * Explains why a creator is not a writer. Orderers compare it with the channel config byte by byte, so a listed key is
  * rejected if its PEM is written differently, or if it has another MSP ID. `creator` and `writers` are
@@ -178,18 +173,16 @@ function findWriterDefect(creator: Uint8Array, writers: readonly Uint8Array[]): 
   return defects.length === 0 ? undefined : `its key is listed, but ${defects.join(', and ')}`;
 }
 
-function indexWriters(writers: readonly Uint8Array[]): ReadonlyMap<string | undefined, Writer[]> {
-  const known = writersByKey.get(writers);
-  if (known !== undefined) return known;
+/** The writers of a config, by the ID of their keys. A config may list thousands. */
+const indexWriters = oncePerObject((writers: readonly Uint8Array[]) => {
   const index = new Map<string | undefined, Writer[]>();
   for (const writer of writers.flatMap((bytes) => parseSerializedIdentity(bytes) ?? [])) {
     const keyId = publicKeyId(writer.idBytes);
     index.set(keyId, index.get(keyId) ?? []);
     index.get(keyId)?.push(writer);
   }
-  writersByKey.set(writers, index);
   return index;
-}
+});
 
 /** The properties in which two PEMs of one key can differ, each as it completes "its PEM has …". */
 const pemProperties: readonly ((pem: string) => string)[] = [

@@ -1,7 +1,11 @@
 /** The access policy of an orderer's ports. It follows the settings and the file with the clients. */
 
 import type { Socket } from 'node:net';
-import type { AccessPolicy, AccessRule } from '../../api/access/access-control.ts';
+import {
+  AccessControl,
+  type AccessPolicy,
+  type AccessRule,
+} from '../../api/access/access-control.ts';
 import { ClientList, parseClients } from '../../api/access/client-list.ts';
 import { createAddressList } from '../../api/access/rate-limits.ts';
 import { oncePerObject } from '../../base/per-object.ts';
@@ -12,33 +16,35 @@ import { readTextFile } from '../files/text-file.ts';
 import type { Log } from '../observability/log.ts';
 import type { HostSettings } from '../settings/host-settings.ts';
 
-/** Returns the name of a setting as the operator's file spells it. */
-type Spell = (name: string) => string;
-
-/** Throws if `api.access` is `clients` and their file cannot be used. */
-export function openClients({ api }: HostSettings, spell: Spell, log: Log): LiveFiles<ClientList> {
-  const { clientsFile, access } = api;
-  return new LiveFiles(
+/**
+ * Throws if `api.access` is `clients` and their file cannot be used. `spell` returns the name of a setting as the
+ * operator's file spells it.
+ */
+export function openClientAccess(
+  settings: Pick<LiveFiles<HostSettings>, 'get' | 'current'>,
+  spell: (name: string) => string,
+  log: Log,
+) {
+  const { clientsFile: file, access } = settings.current.api;
+  const clients = new LiveFiles(
     {
-      files: [clientsFile],
-      read: () => readClients(clientsFile, spell),
-      onChange: () => log({ level: 'info', message: 'clients read again', file: clientsFile }),
+      files: [file],
+      read() {
+        const remedy = `${spell('api.access')} is "clients", so copy it from the folder of the network, with orderers.token if that exists, or create it with \`verbatim [fabric] network access clients\``;
+        const entries = parseClients(readTextFile(file, remedy));
+        if (typeof entries === 'string') throw new FileError(`${file} is invalid: ${entries}`);
+        return new ClientList(entries);
+      },
+      onChange: () => log({ level: 'info', message: 'clients read again', file }),
       onError: (why) =>
         log({ level: 'error', message: 'clients not read again, using the previous ones', why }),
     },
     access === 'clients' ? undefined : new ClientList(new Map()),
   );
-}
 
-/** The function returns the same object until the settings or the clients change. */
-export function accessPolicyOf(
-  settings: Pick<LiveFiles<HostSettings>, 'get'>,
-  clients: LiveFiles<ClientList>,
-  spell: Spell,
-  log: Log,
-): () => AccessPolicy {
   let last: { api: HostSettings['api']; list: unknown; policy: AccessPolicy } | undefined;
-  return () => {
+  /** Returns the same object until the settings or the clients change. */
+  function getPolicy(): AccessPolicy {
     const { api } = settings.get();
     const list = api.access === 'clients' ? clients.get() : undefined;
     if (last?.api === api && last.list === list) return last.policy;
@@ -53,7 +59,9 @@ export function accessPolicyOf(
     };
     last = { api, list, policy };
     return policy;
-  };
+  }
+
+  return { clients, access: new AccessControl(getPolicy) };
 }
 
 /** Root can read the keys of the owner anyway. */
@@ -61,10 +69,3 @@ const isOwner = oncePerObject((socket: Socket): boolean => {
   const user = findPeerUser(socket);
   return user !== undefined && (user === 0 || user === process.geteuid?.());
 });
-
-function readClients(file: string, spell: Spell): ClientList {
-  const remedy = `${spell('api.access')} is "clients", so copy it from the folder of the network, with orderers.token if that exists, or create it with \`verbatim [fabric] network access clients\``;
-  const entries = parseClients(readTextFile(file, remedy));
-  if (typeof entries === 'string') throw new FileError(`${file} is invalid: ${entries}`);
-  return new ClientList(entries);
-}

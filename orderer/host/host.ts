@@ -9,10 +9,10 @@
 import type { Server } from 'node:http';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { AccessControl } from '../../api/access/access-control.ts';
+import type { AccessControl } from '../../api/access/access-control.ts';
 import type { ClientList } from '../../api/access/client-list.ts';
 import type { WarningJson } from '../../api/formats/json-types.ts';
-import type { Check, LocalStatus } from '../../api/port.ts';
+import { type Check, failedCheck, type LocalStatus } from '../../api/port.ts';
 import { readDiskSpace } from '../../base/limits/machine.ts';
 import type { Damage } from '../../ledger/store-interface.ts';
 import { LiveFiles } from '../files/live-files.ts';
@@ -21,7 +21,7 @@ import type { HostSettings } from '../settings/host-settings.ts';
 import { findChangedSettings, type IgnoredSetting } from '../settings/ignored-settings.ts';
 import { describeExpiry, expiryRemedy, watchExpiry } from './certificate-expiry.ts';
 import { memoryWarnings } from './channels/channel-memory.ts';
-import { accessPolicyOf, openClients } from './client-access.ts';
+import { openClientAccess } from './client-access.ts';
 import { deniedMetric, localMetrics, processMetrics } from './operations/host-metrics.ts';
 import { sendJson } from './operations/management-server.ts';
 import type { MetricRegistry } from './operations/metric-registry.ts';
@@ -91,8 +91,9 @@ export class Host<Settings extends HostSettings = HostSettings> {
     const read = (previous = settings): Settings => readSettings(previous);
     this.settings = new LiveFiles({ files: [settingsFile], read, onError }, settings);
     this.watchFile(settingsFile, this.settings);
-    this.#clients = openClients(settings, this.#spell, log);
-    this.access = new AccessControl(accessPolicyOf(this.settings, this.#clients, this.#spell, log));
+    const { clients, access } = openClientAccess(this.settings, this.#spell, log);
+    this.#clients = clients;
+    this.access = access;
     this.metrics = metrics;
     metrics.add(processMetrics);
     metrics.add(() => [...localMetrics(this.status()), deniedMetric(this.access.deniedCounts)]);
@@ -195,7 +196,7 @@ export class Host<Settings extends HostSettings = HostSettings> {
   checks(): readonly Check[] {
     if (!this.#isDraining) return [];
     const hint = `the orderer got SIGTERM, and closes its port after ${this.#spell('drainSeconds')}`;
-    return [{ name: 'stopping', pass: false, observed: 'draining', hint }];
+    return [failedCheck('stopping', 'draining', hint)];
   }
 
   /** With `/readyz` besides these routes. The caller calls `listen`. */

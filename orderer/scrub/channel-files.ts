@@ -125,14 +125,13 @@ async function checkGenesis({
 }: CheckedChannel): Promise<Damage[]> {
   const hash = attempt(() => readAnchor(crypto, readFileSync(subject)).genesis.hash);
   if (hash !== undefined && equalBytes(hash, configs.at(0).hash)) return [];
-  const remedy = 'copy the right file from another orderer';
+  const leaveToOperator = (why: string): Damage[] => [
+    { subject, why: `${why}: copy the right file from another orderer`, needsOperator: true },
+  ];
   // A valid block is not replaced. It is what the operator trusts, and the ledger may be the wrong one.
-  if (hash !== undefined)
-    return [
-      { subject, why: `it is of another chain than the ledger: ${remedy}`, needsOperator: true },
-    ];
+  if (hash !== undefined) return leaveToOperator('it is of another chain than the ledger');
   if (attempt(() => isMeantAsAnchor(readFileSync(subject))))
-    return [{ subject, why: `it is a damaged trust anchor: ${remedy}`, needsOperator: true }];
+    return leaveToOperator('it is a damaged trust anchor');
   const why = 'it is missing or damaged';
   try {
     const found = await store.block(0);
@@ -140,13 +139,7 @@ async function checkGenesis({
     await writeFileDurably(subject, found.bytes);
     return [{ subject, why }];
   } catch (error) {
-    return [
-      {
-        subject,
-        why: `${why}, and was not replaced (${(error as Error).message}): ${remedy}`,
-        needsOperator: true,
-      },
-    ];
+    return leaveToOperator(`${why}, and was not replaced (${(error as Error).message})`);
   }
 }
 

@@ -66,15 +66,13 @@ export function checkedWhileRunning({
     return `the orderer may have lost votes, and ${epochs.recoveryWait}`;
   }
 
-  const checkTree = () => epochs.transparencyLog.check();
-  const checkSummary = () => epochs.summaries.check();
   return {
     ...parts,
     configs: epochs.configs,
     repairByOpening,
     checkJournal,
-    checkTree,
-    checkSummary,
+    checkTree: () => epochs.transparencyLog.check(),
+    checkSummary: () => epochs.summaries.check(),
   };
 }
 

@@ -112,7 +112,7 @@ export class FakeChannel implements ChannelPort {
       access: 'clients',
       addresses: { 1: '10.0.0.1:7001' },
       fallback: {},
-      keys: [{ publicKey: 'key', proof: Buffer.from(challenge, 'hex') }],
+      keys: [{ publicKey: 'key', proof: Buffer.from(challenge, 'hex').toString('base64') }],
       keyErrors: [],
       restartChallenge: '00',
     }),

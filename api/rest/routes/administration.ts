@@ -1,9 +1,7 @@
 /** Routes for the administrator's commands, which run on another machine than the orderer. */
 
-import { toBase64 } from '../../../base/text.ts';
 import { splitList } from '../../../ledger/envelope.ts';
 import { binary, described, digest, matching } from '../../formats/json-schema.ts';
-import type { InstallationJson } from '../../formats/json-types.ts';
 import { problem } from '../../http/errors.ts';
 import { octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noStore } from '../../http/responses.ts';
@@ -55,14 +53,8 @@ export async function administrationRoutes(app: App): Promise<void> {
       response: returns('Installation'),
     },
     config: { role: 'operator' },
-    async handler({ channel, query }) {
-      const { keys, ...rest } = await administrationOf(channel).installation(query.challenge);
-      const body: InstallationJson = {
-        ...rest,
-        keys: keys.map(({ publicKey, proof }) => ({ publicKey, proof: toBase64(proof) })),
-      };
-      return jsonResponse(body, noStore);
-    },
+    handler: async ({ channel, query }) =>
+      jsonResponse(await administrationOf(channel).installation(query.challenge), noStore),
   });
 
   app.post('/scrub', {

@@ -53,10 +53,7 @@ type CertifiedTransaction = {
   readonly envelope: Uint8Array;
 };
 
-async function findStatus(
-  port: ChannelContext['port'],
-  id: string,
-): Promise<TransactionStatus | Problem> {
+async function findStatus(port: ChannelPort, id: string): Promise<TransactionStatus | Problem> {
   const status = await port.transaction(id);
   if (status === undefined)
     return problem('no-such-transaction', `Transaction ${id} is unknown.`, { id });
@@ -139,9 +136,10 @@ export async function transactionRoutes(app: App): Promise<void> {
       );
       if (isProblem(configBlocks)) return configBlocks;
       const { channel: name, genesis } = channel.port.chain();
-      const source = { channel: name, genesisHash: genesis, blockBytes: transaction.block.bytes };
       const body = makeReceipt(app.api.crypto, {
-        ...source,
+        channel: name,
+        genesisHash: genesis,
+        blockBytes: transaction.block.bytes,
         index: transaction.index,
         configBlocks,
       });
@@ -152,7 +150,10 @@ export async function transactionRoutes(app: App): Promise<void> {
   });
 }
 
-/** The members with which the response begins. */
+/**
+ * The members with which the response begins. `client`: the name to which the key belongs, if an orderer has signed for
+ * a client with credentials.
+ */
 type Names = Pick<TransactionJson, 'id' | 'client'>;
 
 async function readTransaction(
@@ -171,14 +172,14 @@ async function readTransaction(
   }
   const status = await findStatus(channel.port, id);
   if (isProblem(status)) return status;
-  if (decode !== undefined && status.status === 'certified') {
+  const isCertified = status.status === 'certified';
+  if (decode !== undefined && isCertified) {
     const transaction = await findCertified(channel, id);
     return isProblem(transaction)
       ? transaction
       : decodedResponse(crypto, names, transaction, decode);
   }
   const { place } = status;
-  const isCertified = status.status === 'certified';
   const block =
     place && (isCertified ? await channel.blockCache.readPlace(place) : placeJson(place));
   const body: TransactionJson = { ...names, status: status.status, ...(block && { block }) };
@@ -223,9 +224,6 @@ const keyParameters = {
 
 export type KeyQuery = ValuesOf<typeof keyParameters>;
 
-/** `client`: the name to which the key belongs, if an orderer has signed for a client with credentials. */
-type Found = { readonly id: string; readonly client?: string };
-
 /**
  * Finds the transaction of an idempotency key, whether an orderer or a writer has signed it. Undefined if this orderer
  * has no such transaction. `sender`: the name of the client of this request.
@@ -235,7 +233,7 @@ async function findByKey(
   port: ChannelPort,
   sender: string | undefined,
   { key, index, client, identity, mspId, line }: KeyQuery,
-): Promise<Found | Problem | undefined> {
+): Promise<Names | Problem | undefined> {
   if (!key) return schemaProblem('key', 'is required');
   if (identity === undefined) {
     if (mspId !== undefined || line > 0)

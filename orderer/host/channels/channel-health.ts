@@ -2,7 +2,7 @@
  * Keeps the readiness checks that the thread of a channel reports, and measures for how long the
  * channel has stood still.
  */
-import type { Check } from '../../../api/port.ts';
+import { type Check, failedCheck } from '../../../api/port.ts';
 
 /** Whether a channel can order at this orderer. */
 export type ChannelHealth = {
@@ -18,7 +18,7 @@ const silenceMsMax = 10_000;
 const orderingChecks = ['quorum', 'history', 'progress', 'key'];
 
 const failed = (observed: string, hint: string): Check[] => [
-  { name: 'channel', pass: false, observed, hint },
+  failedCheck('channel', observed, hint),
 ];
 
 export class HealthWatch implements ChannelHealth {
@@ -68,16 +68,14 @@ export class HealthWatch implements ChannelHealth {
 
   /** Copying a long chain can take hours, and is no standstill. */
   onOnboarding(): void {
-    this.#onLongTask(failed('onboarding', 'it copies the earlier blocks from other orderers'));
+    this.onOpening(
+      failedCheck('channel', 'onboarding', 'it copies the earlier blocks from other orderers'),
+    );
   }
 
   /** An opening that makes progress is no standstill either. */
   onOpening(check: Check): void {
-    this.#onLongTask([check]);
-  }
-
-  #onLongTask(checks: readonly Check[]): void {
-    this.#checks = checks;
+    this.#checks = [check];
     this.#reportedAtMs = this.#stillSinceMs = this.#blockedSinceMs = undefined;
   }
 

@@ -90,7 +90,13 @@ export async function openRestChannel(
     endpoints: () => ({ ...listedEndpoints(newest()), ...current().api.endpoints }),
     administration: createAdministration(
       opened.epochs,
-      () => ({ ...atStart, api: current().api, transport: current().transport }),
+      () => {
+        const {
+          api,
+          transport: { addresses, fallback },
+        } = current();
+        return { id: atStart.id, folder: atStart.home, access: api.access, addresses, fallback };
+      },
       () => loadOrdererKeys(atStart.key, atStart.id),
       () => existsSync(atStart.counter.socket),
       async (key, proposal) => admitsNewcomer(newest(), key, proposal),

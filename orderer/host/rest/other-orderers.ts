@@ -4,7 +4,6 @@
  */
 
 import { existsSync } from 'node:fs';
-import { oncePerObject } from '../../../base/per-object.ts';
 import { formatAddress } from '../../../base/text.ts';
 import { createKeyFetch, firstAccepted } from '../../../client/key-connection.ts';
 import { RemoteChain } from '../../../client/remote-chain.ts';
@@ -12,6 +11,7 @@ import type { Fetch } from '../../../client/request.ts';
 import type { ChannelConfig } from '../../../ledger/config/config.ts';
 import type { Consenter } from '../../../ledger/config/membership.ts';
 import { publicKeyId } from '../../../ledger/public-key.ts';
+import { ordererKeysOf } from '../../api-adapter/api-adapter.ts';
 import { keyFilesOf } from '../../files/identity.ts';
 import { introductionFile, readIntroduction } from '../../files/introduction.ts';
 import { LiveFiles } from '../../files/live-files.ts';
@@ -52,15 +52,12 @@ export function otherOrderers({
     onError: (why) =>
       log({ level: 'error', message: 'introduction not read again, using the previous one', why }),
   });
-  const keysListedIn = oncePerObject(({ consenters }: ChannelConfig) =>
-    consenters.map(({ identity }) => publicKeyId(identity)),
-  );
 
   /** A config that lists this orderer is newer than its introduction. */
   function introducedUrls(): Readonly<Record<string, string>> {
     const { introduction, identities } = files.get();
     if (introduction === undefined) return {};
-    const listed = keysListedIn(config());
+    const listed = ordererKeysOf(config());
     return identities.some(({ id }) => listed.includes(id)) ? {} : introduction.urls;
   }
 
