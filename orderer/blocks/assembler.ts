@@ -11,6 +11,7 @@ import type { AssembledBlock } from '../../ledger/bulk/bulk.ts';
 import { consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
+import { validateUpdate } from '../../ledger/updates/update.ts';
 import type { Decision, Digest, Reference } from '../consensus/types.ts';
 import { fromHex } from '../encoding/bytes.ts';
 import { readDigest } from '../encoding/hex.ts';
@@ -57,6 +58,14 @@ export type AssemblerDependencies = Pick<Services, 'bulk' | 'bufferPool'> & {
   /** Undefined if a block of this agreed time may contain the config envelope. */
   validateConfig(envelope: Uint8Array, timeMs: number): ConfigRejection['code'] | undefined;
 };
+
+/** The `validateConfig` of the epoch that this config block begins. */
+export function configValidatorOf(crypto: Services['crypto'], configBlock: Uint8Array) {
+  return (envelope: Uint8Array, timeMs: number) => {
+    const verdict = validateUpdate(crypto, configBlock, envelope, timeMs);
+    return verdict.kind === 'rejected' ? verdict.code : undefined;
+  };
+}
 
 /** `buffer` is from the `BufferPool`, and holds the data. */
 type BlockContent = AssembledBlock & { readonly buffer: Uint8Array | undefined };

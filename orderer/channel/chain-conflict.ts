@@ -14,48 +14,45 @@ import type { ReplicaRunner } from '../replica/replica-runner.ts';
 import type { ChannelDependencies, TurnPort } from './dependencies.ts';
 import type { Peers } from './peers.ts';
 
-type ConflictServices = Pick<ChannelDependencies, 'store' | 'log' | 'epoch'>;
-
-type ConflictStages = {
+type AffectedStages = {
   readonly replica: ReplicaRunner;
   readonly blocks: BlocksStage;
   readonly peers: Peers;
+  readonly dependencies: ChannelDependencies;
+  readonly port: TurnPort;
 };
 
 export class ChainConflict {
   /** The number of a certified block that differs from that of the other orderers. */
   number: BlockNumber | undefined;
-  readonly #stages: ConflictStages;
-  readonly #services: ConflictServices;
-  readonly #port: TurnPort;
+  readonly #stages: AffectedStages;
 
-  constructor(stages: ConflictStages, services: ConflictServices, port: TurnPort) {
+  constructor(stages: AffectedStages) {
     this.#stages = stages;
-    this.#services = services;
-    this.#port = port;
   }
 
   report(number: BlockNumber): void {
     if (this.number !== undefined) return;
     this.number = number;
-    this.#stages.replica.close();
-    this.#services.log({
+    const { replica, dependencies, port } = this.#stages;
+    replica.close();
+    dependencies.log({
       level: 'error',
       message: 'conflicting chains: this orderer has another certified block than the others',
       number,
     });
-    this.#collectEvidence(number).catch(this.#port.onFatal);
+    this.#collectEvidence(number).catch(port.onFatal);
   }
 
   /** Compares the signatures in the ledger with those of the other orderers. */
   async #collectEvidence(number: BlockNumber): Promise<void> {
-    const { blocks, peers } = this.#stages;
+    const { blocks, peers, dependencies, port } = this.#stages;
     // The chains may have separated earlier.
     const request = signatureRequest(Math.max(1, number + 1 - blocksPerResponseMax));
-    const { store, epoch } = this.#services;
+    const { store, epoch } = dependencies;
     for (const frame of await readSignatures(request, store, epoch.config.consenters))
       blocks.certification.onSignature(peers.self, frame);
-    peers.broadcast(frameKinds.blockSignature, request);
-    this.#port.scheduleTurn();
+    peers.send('all', frameKinds.blockSignature, request);
+    port.scheduleTurn();
   }
 }

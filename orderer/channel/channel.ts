@@ -47,7 +47,6 @@ export class Channel implements Receiver {
   readonly readIndex: ReadIndex;
   readonly #stages: Stages;
   readonly #dependencies: ChannelDependencies;
-  readonly #options: NodeOptions;
   /** By peer: its last status before its connection ended. */
   readonly #outdatedStatuses: (PeerStatus | undefined)[] = [];
   #isTurnScheduled = false;
@@ -69,7 +68,6 @@ export class Channel implements Receiver {
     const previousStages = previous === undefined ? undefined : previous.#stages;
     this.#stages = new Stages(options, dependencies, port, recovered, previousStages);
     this.#dependencies = dependencies;
-    this.#options = options;
     this.epoch = dependencies.epoch;
     this.config = dependencies.epoch.config;
     this.genesis = dependencies.genesis;
@@ -88,7 +86,7 @@ export class Channel implements Receiver {
 
   /** Does all the work that the events since the last turn have made possible. */
   turn(): void {
-    const { ownBatches, payload, blocks, journalCompactor, replica } = this.#stages;
+    const { ownBatches, gathering, payload, blocks, journalCompactor, replica } = this.#stages;
     this.#isTurnScheduled = false;
     if (this.#isClosed) return;
     try {
@@ -98,7 +96,9 @@ export class Channel implements Receiver {
       payload.sender.advance();
 
       // Seal. This follows the decisions, because the open batch may wait for that of the previous batch.
-      this.#stages.noteSequenceInFlight();
+      // `Gathering` measures how long sequences take, because it waits for clients a multiple of that time.
+      const { accepted } = this.consensus;
+      if (accepted > blocks.state.sequence) gathering.onSequenceInFlight(accepted);
       ownBatches.sealIfDue();
 
       // Write: all votes of this turn share one durable write, whose completion causes a further turn. A batch
@@ -196,7 +196,7 @@ export class Channel implements Receiver {
   tick(missedTicks: number): void {
     const { epochHandover, peers } = this.#stages;
     const { configs, store, onEpochEnd } = this.#dependencies;
-    tickStages(this.#stages, this.#options, this.#dependencies, missedTicks);
+    tickStages(this.#stages, missedTicks);
     if (!this.#isClosed) peers.reporter.reportChanges();
     this.turn();
     // The next config came with blocks from other orderers. End this epoch even if its remaining
@@ -253,7 +253,7 @@ export class Channel implements Receiver {
    * timeouts. An orderer that is cut off for longer keeps the limit of its disk instead.
    */
   get firstBlockToSearch(): number {
-    const waitMsMax = keepingTimeouts * this.consensus.timeoutTicks * this.#options.tickMs;
+    const waitMsMax = keepingTimeouts * this.consensus.timeoutTicks * this.#stages.options.tickMs;
     return this.admission.firstBlockToSearch(this.#dependencies.clock() - waitMsMax);
   }
 
@@ -378,7 +378,7 @@ export class Channel implements Receiver {
 
   /** Appends a certified block from another orderer, which the caller has verified. */
   append(block: NewBlock): void {
-    this.#stages.append(block);
+    this.#stages.outcomes.append(block);
   }
 
   /** The number of a certified block that differs from that of the other orderers. */

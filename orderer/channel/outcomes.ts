@@ -1,5 +1,5 @@
 /**
- * Tells the other stages what has become of a decided sequence.
+ * Tells the other stages what has become of a decided sequence, or of those that a state transfer has skipped.
  *
  * The protocol decides only a list of references to batches. What those mean is known when the stage of blocks has
  * *assembled* the sequence. Each batch then has one of three fates:
@@ -12,23 +12,26 @@
  * Several stages wait for that: admission to answer clients or to admit envelopes again, the payload stage to free its
  * memory, and the protocol to go on. The order in which they are told matters, so it stands here, in one place.
  */
+import type { NewBlock } from '../../ledger/store-interface.ts';
 import type { Admission } from '../admission/admission.ts';
 import type { CarrierWatch } from '../admission/carrier-watch.ts';
 import type { Gathering } from '../admission/gathering.ts';
 import type { OwnBatches } from '../admission/own-batches.ts';
-import type { AssembledSequence } from '../blocks/blocks.ts';
+import type { AssembledSequence, BlocksStage } from '../blocks/blocks.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
-import type { Assembly, Reference } from '../consensus/types.ts';
+import type { Assembly, CheckpointCertificate, Reference } from '../consensus/types.ts';
 import type { DeliverService } from '../deliver/deliver.ts';
 import type { EpochHandover } from '../epoch/epoch-handover.ts';
 import type { BatchTimer } from '../observability/batch-timer.ts';
 import type { PayloadStage } from '../payload/payload.ts';
 import type { JournalCompactor } from '../replica/journal-compactor.ts';
 import type { ReplicaRunner } from '../replica/replica-runner.ts';
-import type { Services } from '../services/services.ts';
+import type { ChannelDependencies, TurnPort } from './dependencies.ts';
 
 type AffectedStages = {
   readonly admission: Admission;
+  readonly batchTimer: BatchTimer;
+  readonly blocks: BlocksStage;
   readonly carriers: CarrierWatch;
   readonly consensus: ConsensusStatus;
   readonly deliver: DeliverService;
@@ -38,30 +41,24 @@ type AffectedStages = {
   readonly ownBatches: OwnBatches;
   readonly payload: PayloadStage;
   readonly replica: ReplicaRunner;
+  readonly dependencies: ChannelDependencies;
+  readonly port: TurnPort;
   advanceStatistics(): void;
 };
 
 export class Outcomes {
   readonly #stages: AffectedStages;
-  readonly #batchTimer: BatchTimer;
-  readonly #metrics: Services['metrics'];
   /** After a start, the sequences of the journal are certified again. The statistics leave them out. */
   readonly #heightAtStart: number;
 
-  constructor(
-    stages: AffectedStages,
-    batchTimer: BatchTimer,
-    { metrics, store }: Pick<Services, 'metrics' | 'store'>,
-  ) {
+  constructor(stages: AffectedStages) {
     this.#stages = stages;
-    this.#batchTimer = batchTimer;
-    this.#metrics = metrics;
-    this.#heightAtStart = store.height;
+    this.#heightAtStart = stages.dependencies.store.height;
   }
 
   /** Returns true if a client waits for the certificate of this sequence. */
   onAssembled(assembled: AssembledSequence): boolean {
-    const { journalCompactor, ownBatches } = this.#stages;
+    const { journalCompactor, ownBatches, dependencies } = this.#stages;
     const { sequence, state, effective, hasDuplicates, block, envelopeIds } = assembled;
     const dropped = this.#dropBatchesWithoutEffect(assembled);
     // Only a sequence with a checkpoint has a state. The journal must have it before this replica signs the checkpoint.
@@ -70,30 +67,72 @@ export class Outcomes {
     const isCertificateAwaited = ownBatches.onDecided(effective, hasDuplicates, block, envelopeIds);
     this.#releaseSpareCopies(assembled);
     this.#continueOrder(assembled, dropped);
-    this.#metrics.count('sequences');
+    dependencies.metrics.count('sequences');
     return isCertificateAwaited;
   }
 
   /** The block, and all before it, are in the ledger. */
   onAppended({ sequence, height, effective }: Assembly): void {
-    const { payload, deliver } = this.#stages;
+    const { payload, deliver, batchTimer } = this.#stages;
     payload.life.onAppended(effective, sequence);
     this.#stages.advanceStatistics();
-    if (height > this.#heightAtStart) this.#batchTimer.onAppended(effective);
+    if (height > this.#heightAtStart) batchTimer.onAppended(effective);
     deliver.notifySubscribers();
   }
 
-  /** Records how long the batches of this sequence took until their certificate. */
-  recordLatency({ height, effective }: Assembly): void {
+  /** Answers the clients that wait for the certificate, and records how long their batches took. */
+  onCertified({ height, effective }: Assembly): void {
+    const { ownBatches, batchTimer } = this.#stages;
+    ownBatches.onCertified(effective);
     // Otherwise the latency could count for a second that has passed.
     this.#stages.advanceStatistics();
-    if (height > this.#heightAtStart) this.#batchTimer.onCertified(effective);
-    else this.#batchTimer.onDropped(effective);
+    if (height > this.#heightAtStart) batchTimer.onCertified(effective);
+    else batchTimer.onDropped(effective);
+  }
+
+  /**
+   * When the core hears that a sequence is certified, it may sign a checkpoint, and so promise that this replica
+   * has the block and the state even after a power cut. The block is durable now, and the state is in the journal.
+   */
+  onDurable(sequence: number): void {
+    const { replica, dependencies, port } = this.#stages;
+    dependencies.journal.whenDurable(() => {
+      replica.input({ kind: 'certified', sequence });
+      port.scheduleTurn();
+    });
+  }
+
+  /** Appends a certified block from another orderer, which the caller has verified. */
+  append(block: NewBlock): void {
+    this.#stages.blocks.certification.append(block);
+    this.#stages.deliver.notifySubscribers();
+  }
+
+  /** The stages continue from the state that `catch-up/` has fetched. */
+  async onCaughtUp(certificate: CheckpointCertificate, state: Uint8Array): Promise<void> {
+    const { blocks, epochHandover, ownBatches, payload, replica, port } = this.#stages;
+    const { epoch, log } = this.#stages.dependencies;
+    // The next epoch may have taken over the duplicate window.
+    if (port.isClosed()) return;
+    log({ level: 'info', message: 'caught up', height: certificate.height });
+    const isValid = await blocks.installState(certificate, state);
+    if (!isValid || port.isClosed()) return;
+    const dropped = payload.life.onStateTransfer(certificate.sequence);
+    payload.dropObsoleteBeforeSigning(dropped);
+    // An own batch may have been stale in one of the skipped sequences.
+    if (epoch.config.settings.strictBlocks)
+      this.#stages.admission.resubmitter.add(ownBatches.takeBack(dropped));
+    ownBatches.onStateTransfer((batch) => blocks.state.canTakeEffect(batch));
+    const { lastConfigBlock } = blocks.state.chain;
+    const isEpochEnd = lastConfigBlock > epoch.config.block;
+    if (isEpochEnd) epochHandover.schedule(lastConfigBlock);
+    replica.input({ kind: 'caught-up', certificate, obsolete: dropped, isEpochEnd });
+    port.scheduleTurn();
   }
 
   /** Returns the batches that can never take effect now, some of them twice. Own envelopes in them are admitted again. */
   #dropBatchesWithoutEffect(assembled: AssembledSequence): Reference[] {
-    const { admission, ownBatches, payload } = this.#stages;
+    const { admission, ownBatches, payload, batchTimer } = this.#stages;
     const { obsolete: proposedWithoutEffect, stale, rejection } = assembled;
     if (rejection !== undefined) ownBatches.onRejected(proposedWithoutEffect, rejection);
     const storedAndObsolete = payload.life.onOrdered(assembled);
@@ -103,7 +142,7 @@ export class Outcomes {
     admission.resubmitter.add(ownBatches.takeBack(stale));
     admission.resubmitter.add(ownBatches.takeBack(storedAndObsolete));
     const dropped = [...proposedWithoutEffect, ...storedAndObsolete];
-    this.#batchTimer.onDropped(dropped);
+    batchTimer.onDropped(dropped);
     return dropped;
   }
 

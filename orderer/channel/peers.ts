@@ -42,7 +42,7 @@ export class Peers {
       {
         areOfEpoch: (statements) => areOfEpoch(dependencies.crypto, configBlock, statements),
         onEquivocation: (equivocation) => this.#onEquivocation(equivocation),
-        broadcast: (frame) => this.broadcast(frameKinds.statement, frame),
+        broadcast: (frame) => this.send('all', frameKinds.statement, frame),
       },
       config.consenters.map((consenter) => counterKeyOf(dependencies.crypto, consenter)),
     );
@@ -66,13 +66,10 @@ export class Peers {
     return timers.nowMs() < (this.#renewingUntilMs[peer] ?? 0);
   }
 
-  broadcast(kind: number, bytes: Uint8Array): void {
-    this.#dependencies.transport.send('all', kind, bytes);
-  }
-
   send(to: readonly PeerId[] | 'all', kind: number, bytes: Uint8Array): void {
-    if (to === 'all') this.broadcast(kind, bytes);
-    else for (const peer of to) this.#dependencies.transport.send(peer, kind, bytes);
+    const { transport } = this.#dependencies;
+    if (to === 'all') transport.send(to, kind, bytes);
+    else for (const peer of to) transport.send(peer, kind, bytes);
   }
 
   /** Sends a frame of `SignatureDemand` to those of these peers that know it. */

@@ -17,31 +17,28 @@ import { findRestartObstacle } from '../epoch/restart-pace.ts';
 import { createLedgerClock } from '../runtime/ledger-clock.ts';
 import type { ChannelDependencies } from './dependencies.ts';
 import { findVersionObstacle } from './earlier-versions.ts';
-import type { Peers } from './peers.ts';
 
 export class ProposedConfigs {
   readonly #dependencies: ChannelDependencies;
-  readonly #peers: Peers;
-  readonly #getAgreedMs: () => number;
-  readonly #ledgerClock: (agreedMs: number) => number;
+  readonly #nowMs: () => number;
 
   /** `getAgreedMs` returns the agreed time of the newest assembled sequence. */
-  constructor(dependencies: ChannelDependencies, peers: Peers, getAgreedMs: () => number) {
+  constructor(dependencies: ChannelDependencies, getAgreedMs: () => number) {
+    const ledgerClock = createLedgerClock(dependencies.clock);
     this.#dependencies = dependencies;
-    this.#peers = peers;
-    this.#getAgreedMs = getAgreedMs;
-    this.#ledgerClock = createLedgerClock(dependencies.clock);
+    this.#nowMs = () => ledgerClock(getAgreedMs());
   }
 
   /** Why the envelope of a client must not be ordered; undefined if it may be. */
-  checkFromClient(envelope: Uint8Array): ProposalRejection | undefined {
+  checkFromClient(
+    envelope: Uint8Array,
+    others: readonly ReplicaId[],
+  ): ProposalRejection | undefined {
     const { findCounterMismatch } = this.#dependencies;
     return this.#check(
       envelope,
       'client',
-      (next) =>
-        findVersionObstacle(this.#dependencies, next, this.#peers.others) ??
-        findCounterMismatch(next),
+      (next) => findVersionObstacle(this.#dependencies, next, others) ?? findCounterMismatch(next),
     );
   }
 
@@ -75,7 +72,7 @@ export class ProposedConfigs {
     findObstacle: (next: NextConfig) => string | undefined,
   ): ProposalRejection | undefined {
     const aheadMs = source === 'peer' ? clockAheadMsMax : 0;
-    const timeMs = this.#ledgerClock(this.#getAgreedMs()) + aheadMs;
+    const timeMs = this.#nowMs() + aheadMs;
     const { crypto, epoch, configs } = this.#dependencies;
     return checkProposedUpdate(
       crypto,

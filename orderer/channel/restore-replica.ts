@@ -3,7 +3,7 @@
 import { counterKeyOf } from '../../ledger/verify/evidence.ts';
 import { ChannelState } from '../blocks/channel-state.ts';
 import type { CounterStart } from '../consensus/interface.ts';
-import type { CheckpointCertificate, Trace } from '../consensus/types.ts';
+import type { Trace } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import { codecContext, counterEpochOf } from '../epoch/epoch.ts';
 import { firstViewOf } from '../epoch/restart-pace.ts';
@@ -11,14 +11,7 @@ import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
 
-export type RestoredReplica = {
-  /** That of the epoch's protocol. */
-  readonly state: unknown;
-  /** The channel state at the newest stable checkpoint. */
-  readonly channelState: ChannelState;
-  /** The checkpoint at the start of the epoch. All replicas compute it, so it needs no signatures. */
-  readonly initialCheckpoint: CheckpointCertificate;
-};
+export type RestoredReplica = ReturnType<typeof restoreReplica>;
 
 /**
  * If votes may have been lost, the replica is recovering and does not vote. `onReport` is shown each
@@ -26,11 +19,11 @@ export type RestoredReplica = {
  */
 export function restoreReplica(
   options: NodeOptions,
-  dependencies: Pick<ChannelDependencies, 'epoch' | 'bulk' | 'clock' | 'crypto'>,
+  dependencies: ChannelDependencies,
   { amnesiaCause, core, stableState, isCheckingChains = false }: RecoveredState,
   trace: Trace | undefined,
   onReport: EquivocationDetector['observe'],
-): RestoredReplica {
+) {
   const { epoch, bulk, clock } = dependencies;
   const { settings, faultModel } = epoch.config;
   const initialState = ChannelState.initial(epoch);
@@ -58,14 +51,17 @@ export function restoreReplica(
   const start = { certificate, records, isCheckingChains, clock: clock(), counter };
   const stable = stableState && ChannelState.decode(stableState, faultModel.n, settings.window);
   return {
+    /** That of the epoch's protocol. */
     state: epoch.protocol.restore(config, codecContext(epoch, bulk), start),
+    /** The channel state at the newest stable checkpoint. */
     channelState: stable ?? initialState,
+    /** The checkpoint at the start of the epoch. All replicas compute it, so it needs no signatures. */
     initialCheckpoint: certificate,
   };
 }
 
 function counterStartOf(
-  { epoch, crypto }: Pick<ChannelDependencies, 'epoch' | 'crypto'>,
+  { epoch, crypto }: ChannelDependencies,
   onReport: EquivocationDetector['observe'],
 ): CounterStart | undefined {
   const counterEpoch = counterEpochOf(epoch);

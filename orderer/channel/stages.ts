@@ -46,17 +46,15 @@
  * If the key is in a device, steps 7 and 15 end in a later turn (`signing/signing-queue.ts`).
  */
 
-import type { NewBlock } from '../../ledger/store-interface.ts';
-import { validateUpdate } from '../../ledger/updates/update.ts';
 import { Admission } from '../admission/admission.ts';
 import { CarrierWatch } from '../admission/carrier-watch.ts';
 import type { AdmissionDependencies } from '../admission/dependencies.ts';
 import { EnvelopePool } from '../admission/envelope-pool.ts';
 import { Gathering } from '../admission/gathering.ts';
 import { OwnBatches } from '../admission/own-batches.ts';
+import { configValidatorOf } from '../blocks/assembler.ts';
 import { BlocksStage } from '../blocks/blocks.ts';
-import type { ChannelState } from '../blocks/channel-state.ts';
-import type { CatchUp } from '../catch-up/catch-up.ts';
+import { CatchUp } from '../catch-up/catch-up.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
 import { DeliverService } from '../deliver/deliver.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
@@ -73,7 +71,6 @@ import type { RecoveredState } from '../recovery/journal-replay.ts';
 import { JournalCompactor } from '../replica/journal-compactor.ts';
 import { ReplicaRunner } from '../replica/replica-runner.ts';
 import { SigningQueue } from '../signing/signing-queue.ts';
-import { createCatchUp } from './catch-up-wiring.ts';
 import { ChainConflict } from './chain-conflict.ts';
 import type { ChannelDependencies, NodeOptions, TurnPort } from './dependencies.ts';
 import { Outcomes } from './outcomes.ts';
@@ -100,11 +97,12 @@ export class Stages {
   readonly peers: Peers;
   readonly conflict: ChainConflict;
   readonly epochHandover: EpochHandover;
-  readonly #options: NodeOptions;
-  readonly #dependencies: ChannelDependencies;
-  readonly #port: TurnPort;
+  readonly outcomes: Outcomes;
+  readonly batchTimer: BatchTimer;
+  readonly options: NodeOptions;
+  readonly dependencies: ChannelDependencies;
+  readonly port: TurnPort;
   readonly #proposedConfigs: ProposedConfigs;
-  readonly #batchTimer: BatchTimer;
 
   /**
    * A new config may change the members and every limit, so each epoch gets new stages. But clients that wait, and readers
@@ -123,17 +121,14 @@ export class Stages {
     const restored = restoreReplica(options, dependencies, recovered, trace, (...report) =>
       this.peers.equivocationDetector.observe(...report),
     );
-    this.#options = options;
-    this.#dependencies = { ...dependencies, trace, onFatal: port.onFatal };
-    this.#port = port;
-    this.#batchTimer = new BatchTimer(options.self, dependencies.metrics);
+    this.options = options;
+    this.dependencies = { ...dependencies, trace, onFatal: port.onFatal };
+    this.port = port;
+    this.batchTimer = new BatchTimer(options.self, dependencies.metrics);
     this.consensus = epoch.protocol.status(restored.state);
     this.peers = new Peers(this.consensus, dependencies);
-    this.#proposedConfigs = new ProposedConfigs(
-      dependencies,
-      this.peers,
-      () => this.blocks.state.timeMs,
-    );
+    this.#proposedConfigs = new ProposedConfigs(dependencies, () => this.blocks.state.timeMs);
+    this.outcomes = new Outcomes(this);
     this.epochHandover = new EpochHandover(trace);
     this.journalCompactor = new JournalCompactor(epoch, journal, restored.state, {
       stateAt: (sequence) => this.blocks.stateAt(sequence),
@@ -155,14 +150,14 @@ export class Stages {
       dependencies.clock,
     );
     this.gathering = new Gathering(options, dependencies.timers, {
-      onBatchDue: () => port.scheduleTurn(),
+      onBatchDue: port.scheduleTurn,
       onProposalDue: () => this.#onProposalDue(),
     });
     this.signing = { chain: this.#makeSigningQueue(), messages: this.#makeSigningQueue() };
     this.ownBatches = this.#makeOwnBatches();
     this.payload = this.#makePayload();
     this.replica = this.#makeReplica(restored);
-    this.blocks = this.#makeBlocks(restored.channelState, recovered.states, previous?.blocks);
+    this.blocks = this.#makeBlocks(restored, recovered, previous);
     this.deliver = previous?.deliver ?? new DeliverService(store);
     this.deliver.onReader = () => this.blocks.certification.demand.demandAllBlocks();
     if (this.deliver.hasReaders) this.blocks.certification.demand.demandAllBlocks();
@@ -172,15 +167,15 @@ export class Stages {
       chain: this.admissionDependencies().chain,
       onBusy: port.scheduleTurn,
     });
-    this.conflict = new ChainConflict(this, dependencies, port);
-    this.catchUp = createCatchUp(this, this.#dependencies, port);
+    this.conflict = new ChainConflict(this);
+    this.catchUp = this.#makeCatchUp();
     this.admission = previous?.admission ?? new Admission(this.admissionDependencies());
   }
 
   // What each stage gets, and which calls its results lead to.
 
   admissionDependencies(): AdmissionDependencies {
-    const { bulk, scanner, rows, signatureVerifiers, store, trace, onFatal } = this.#dependencies;
+    const { bulk, scanner, rows, signatureVerifiers, store, trace, onFatal } = this.dependencies;
     return {
       sha256: (...parts) => bulk.sha256(...parts),
       scanner,
@@ -189,18 +184,19 @@ export class Stages {
       signatureVerifiers,
       sealIfDue: () => this.ownBatches.sealIfDue(),
       closedReason: () => {
-        if (this.#port.isClosed()) return 'shutting-down';
-        if (this.#options.self < 0) return 'not-a-consenter';
+        if (this.port.isClosed()) return 'shutting-down';
+        if (this.options.self < 0) return 'not-a-consenter';
         if (this.conflict.number !== undefined) return 'recovering';
         return this.pool.isFull() ? 'pool-full' : undefined;
       },
       runTurn: () => {
-        if (this.pool.openBatch.count > 0) this.#batchTimer.onAdmitted();
-        this.#port.turn();
+        if (this.pool.openBatch.count > 0) this.batchTimer.onAdmitted();
+        this.port.turn();
       },
       trace,
       onFatal,
-      validateConfig: (envelope) => this.#proposedConfigs.checkFromClient(envelope),
+      validateConfig: (envelope) =>
+        this.#proposedConfigs.checkFromClient(envelope, this.peers.others),
       chain: {
         recentEnvelopeIds: this.blocks.duplicates.table,
         mayHave: (...search) => store.mayHave(...search),
@@ -216,20 +212,20 @@ export class Stages {
   }
 
   #makeSigningQueue(): SigningQueue {
-    return new SigningQueue(this.#dependencies.signer, {
+    return new SigningQueue(this.dependencies.signer, {
       onLateSignatures: () => {
         this.blocks.certification.onOwnSignatures();
-        this.#port.scheduleTurn();
+        this.port.scheduleTurn();
       },
-      onFatal: this.#port.onFatal,
+      onFatal: this.port.onFatal,
     });
   }
 
   #makeOwnBatches(): OwnBatches {
-    const { epoch, bulk, metrics } = this.#dependencies;
+    const { epoch, bulk, metrics } = this.dependencies;
     const { settings, sequence } = epoch.config;
-    const own = { origin: this.#options.self, incarnation: this.#options.incarnation };
-    const options = { ...this.#options, ...settings, undecidedBatchesMax: settings.window / 2 };
+    const own = { origin: this.options.self, incarnation: this.options.incarnation };
+    const options = { ...this.options, ...settings, undecidedBatchesMax: settings.window / 2 };
     const headRules = { strictBlocks: settings.strictBlocks, configSequence: sequence };
     return new OwnBatches(options, this.pool, this.gathering, {
       highestEffectiveNumber: () => this.blocks.state.highestNumberOf(own),
@@ -241,15 +237,15 @@ export class Stages {
       publish: (batch, isCertificateAwaited) => {
         if (isCertificateAwaited) this.blocks.certification.demand.demandOwnBlocks();
         metrics.count('batches');
-        this.#batchTimer.onSealed(batch.reference);
+        this.batchTimer.onSealed(batch.reference);
         this.payload.publish(batch);
       },
     });
   }
 
   #makePayload(): PayloadStage {
-    const { epoch } = this.#dependencies;
-    const { self, poolBytesMax } = this.#options;
+    const { epoch } = this.dependencies;
+    const { self, poolBytesMax } = this.options;
     const { settings, consenters, sequence, faultModel } = epoch.config;
     return new PayloadStage(
       {
@@ -264,19 +260,19 @@ export class Stages {
         settledBytesMax: () => poolBytesMax(epoch.config) / 2,
       },
       {
-        ...this.#dependencies,
+        ...this.dependencies,
         signing: this.signing.chain,
         keys: consenters.map(({ key }) => key),
         equivocationDetector: this.peers.equivocationDetector,
         port: {
           onReady: (reference, isConfig) => {
-            this.#batchTimer.onReady(reference);
+            this.batchTimer.onReady(reference);
             this.replica.input({ kind: 'ready', reference, isConfig });
           },
           onVotable: (reference, content) =>
             this.replica.input({ kind: 'votable', reference, content }),
           onSent: ({ number }) => this.pool.markSent(number),
-          scheduleTurn: () => this.#port.scheduleTurn(),
+          scheduleTurn: this.port.scheduleTurn,
           validateConfig: (envelope, vouchers) => {
             const rejection = this.#proposedConfigs.checkFromPeer(envelope, vouchers);
             return rejection?.isHazard ? 'hazard' : rejection?.code;
@@ -285,7 +281,7 @@ export class Stages {
           roundTicks: () => this.replica.roundTimer.roundTicks,
           attest: (attestation) => {
             this.replica.attest(attestation);
-            this.#port.scheduleTurn();
+            this.port.scheduleTurn();
           },
           canTakeEffect: (batch) => this.blocks.state.canTakeEffect(batch),
           canTakeEffectNext: (batch) => this.blocks.state.canTakeEffectNext(batch),
@@ -300,11 +296,11 @@ export class Stages {
   }
 
   #makeReplica({ state, initialCheckpoint }: RestoredReplica): ReplicaRunner {
-    const { epoch, bulk } = this.#dependencies;
+    const { epoch, bulk } = this.dependencies;
     const { protocol, board, config } = epoch;
     const context = codecContext(epoch, bulk);
-    return new ReplicaRunner(state, this.#options.self, {
-      ...this.#dependencies,
+    return new ReplicaRunner(state, this.options.self, {
+      ...this.dependencies,
       protocol,
       context,
       board,
@@ -320,7 +316,7 @@ export class Stages {
       port: {
         decide: (decision) => {
           this.blocks.addDecision(decision);
-          this.#port.scheduleTurn();
+          this.port.scheduleTurn();
         },
         fetch: (...wanted) => this.payload.fetch(...wanted),
         catchUp: (certificate, from) =>
@@ -329,85 +325,75 @@ export class Stages {
         persist: (record) => this.journalCompactor.append(record),
         report: (suspicion) => this.peers.reporter.reportSuspicion(suspicion),
         onStatus: () => this.peers.reporter.reportChanges(),
-        turn: () => this.#port.turn(),
+        turn: this.port.turn,
       },
     });
   }
 
-  #makeBlocks(
-    state: ChannelState,
-    states: RecoveredState['states'],
-    previous: BlocksStage | undefined,
-  ): BlocksStage {
-    const { crypto, epoch, journal } = this.#dependencies;
+  #makeBlocks(restored: RestoredReplica, { states }: RecoveredState, previous?: Stages) {
+    const { crypto, epoch } = this.dependencies;
     const { settings, consenters, faultModel } = epoch.config;
-    const outcomes = new Outcomes(this, this.#batchTimer, this.#dependencies);
+    const { outcomes } = this;
     return new BlocksStage(
-      { ...this.#options, ...faultModel, ...settings },
+      { ...this.options, ...faultModel, ...settings },
       {
-        ...this.#dependencies,
+        ...this.dependencies,
         signing: this.signing.chain,
         signatories: consenters,
         equivocationDetector: this.peers.equivocationDetector,
-        validateConfig: (envelope, timeMs) => {
-          const verdict = validateUpdate(crypto, epoch.configBlock, envelope, timeMs);
-          return verdict.kind === 'rejected' ? verdict.code : undefined;
-        },
+        validateConfig: configValidatorOf(crypto, epoch.configBlock),
         port: {
           getBatch: (digest) => this.payload.get(digest),
           onMissing: (references) => this.payload.fetch(references, [], true),
           onAssembled: (sequence) => outcomes.onAssembled(sequence),
-          onCertified: (sequence) => {
-            this.ownBatches.onCertified(sequence.effective);
-            outcomes.recordLatency(sequence);
-          },
+          onCertified: (sequence) => outcomes.onCertified(sequence),
           onAppended: (sequence) => outcomes.onAppended(sequence),
-          // When the core hears that a sequence is certified, it may sign a checkpoint, and so promise that this replica
-          // has the block and the state even after a power cut. The block is durable now, and the state is in the journal.
-          onDurable: (sequence) =>
-            journal.whenDurable(() => {
-              this.replica.input({ kind: 'certified', sequence });
-              this.#port.scheduleTurn();
-            }),
+          onDurable: (sequence) => outcomes.onDurable(sequence),
           sendSignature: (to, frame) => this.peers.send(to, frameKinds.blockSignature, frame),
           sendDemand: (frame) => this.peers.sendDemand(this.peers.others, frame),
           onInvalidSignature: (peer) =>
             this.peers.ban(peer, `malformed-frame-${frameKinds.blockSignature}`),
-          scheduleTurn: () => this.#port.scheduleTurn(),
+          scheduleTurn: this.port.scheduleTurn,
           isRecovering: () => this.consensus.recovering,
           onConflict: (number) => this.conflict.report(number),
           waitForRepair: (number) => this.catchUp.repair.waitForRepair(number),
         },
       },
-      state,
+      restored.channelState,
       states,
-      previous,
+      previous?.blocks,
     );
   }
 
-  /** Appends a certified block from another orderer, which the caller has verified. */
-  append(block: NewBlock): void {
-    this.blocks.certification.append(block);
-    this.deliver.notifySubscribers();
-  }
-
-  /** Call in each turn. `Gathering` measures how long sequences take, because it waits for clients a multiple of that time. */
-  noteSequenceInFlight(): void {
-    const { accepted } = this.consensus;
-    if (accepted > this.blocks.state.sequence) this.gathering.onSequenceInFlight(accepted);
+  #makeCatchUp(): CatchUp {
+    const { blocks, conflict, outcomes, peers } = this;
+    return new CatchUp({
+      ...this.dependencies,
+      peers: peers.others,
+      port: {
+        stateAt: (sequence) => blocks.stateAt(sequence),
+        append: (block) => outcomes.append(block),
+        mustWait: this.dependencies.isEpochInDoubt,
+        onInvalidBlocks: (peer) => {
+          if (conflict.number === undefined) peers.ban(peer, 'wrong-blocks');
+        },
+        onConflict: (number) => conflict.report(number),
+        onCaughtUp: (...target) => void outcomes.onCaughtUp(...target).catch(this.port.onFatal),
+      },
+    });
   }
 
   #onProposalDue(): void {
     try {
       this.replica.input({ kind: 'proposal-due' });
-      this.#port.scheduleTurn();
+      this.port.scheduleTurn();
     } catch (error) {
-      this.#port.onFatal(error as Error);
+      this.port.onFatal(error as Error);
     }
   }
 
   advanceStatistics(): void {
-    const { metrics, store } = this.#dependencies;
+    const { metrics, store } = this.dependencies;
     metrics.statistics.advance(store.height, this.consensus.view, this.pool.envelopes);
   }
 }

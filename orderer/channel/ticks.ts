@@ -1,6 +1,5 @@
 /** Tells the stages of a channel that time has passed. They count their timeouts in ticks. */
 import { isSuspension } from '../consensus/config.ts';
-import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
 import type { Stages } from './stages.ts';
 
 /** True while a stage has work that depends on ticks. */
@@ -15,16 +14,11 @@ export function needsTicks(stages: Stages): boolean {
   );
 }
 
-export function tickStages(
-  stages: Stages,
-  options: NodeOptions,
-  dependencies: ChannelDependencies,
-  missedTicks: number,
-): void {
+export function tickStages(stages: Stages, missedTicks: number): void {
   const { peers, blocks } = stages;
-  const { epoch, clock, counter } = dependencies;
+  const { epoch, clock, counter } = stages.dependencies;
   const connected = epoch.config.consenters.map((_, peer) => peers.isReachable(peer));
-  const { diskTicks, roundTicks } = measureDelays(stages, options, dependencies, missedTicks);
+  const { diskTicks, roundTicks } = measureDelays(stages, missedTicks);
   const clockMs = clock();
   stages.replica.input({
     kind: 'tick',
@@ -49,9 +43,7 @@ export function tickStages(
 
 /** How slow this replica's disk, counter or key, and the other replicas are. That lengthens the view timeout. */
 function measureDelays(
-  { replica, consensus, signing }: Stages,
-  options: NodeOptions,
-  { journal }: ChannelDependencies,
+  { replica, consensus, signing, options, dependencies: { journal } }: Stages,
   missedTicks: number,
 ): { diskTicks: number; roundTicks: number } {
   const { tickMs, viewTimeoutTicks } = options;

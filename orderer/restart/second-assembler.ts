@@ -6,8 +6,7 @@
 import { toHex } from '../../base/text.ts';
 import type { Store } from '../../ledger/store-interface.ts';
 import { type Place, unknownIndex } from '../../ledger/types.ts';
-import { validateUpdate } from '../../ledger/updates/update.ts';
-import { Assembler, type AssemblyResult } from '../blocks/assembler.ts';
+import { Assembler, type AssemblyResult, configValidatorOf } from '../blocks/assembler.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
 import type { BlockEnvelopeIds, DuplicateWindow } from '../blocks/duplicate-window.ts';
 import { createStaleBatches } from '../blocks/earlier-versions.ts';
@@ -31,10 +30,7 @@ export function createSecondAssembler(channel: Channel, chain: Chain, readsLedge
   const { staleBatches, complete } = createSearch(channel, chain, readsLedger);
   const dependencies = {
     ...services,
-    validateConfig(envelope: Uint8Array, timeMs: number) {
-      const verdict = validateUpdate(services.crypto, epoch.configBlock, envelope, timeMs);
-      return verdict.kind === 'rejected' ? verdict.code : undefined;
-    },
+    validateConfig: configValidatorOf(services.crypto, epoch.configBlock),
     port: { getBatch: (digest: string) => channel.getBatch(digest) },
   };
   const assembler = new Assembler(dependencies, duplicates, () => state, staleBatches);
