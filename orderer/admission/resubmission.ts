@@ -21,18 +21,17 @@ export type Resubmission = { readonly pending: PendingBatch; readonly list: Uint
 /** Rejections that are worth retrying. */
 const retryableRejections: readonly RejectionCode[] = ['pool-full', 'catching-up'];
 
+type Submit = (resubmission: Resubmission) => Promise<SubmissionResult | undefined>;
+
 export class Resubmitter {
-  readonly #submit: (resubmission: Resubmission) => Promise<SubmissionResult | undefined>;
+  readonly #submit: Submit;
   readonly #hasUndecided: () => boolean;
   readonly #waiting: Resubmission[] = [];
   #isResubmitting = false;
   /** Batches that have failed after an earlier one, and whose envelopes are not decided yet. */
   #starvingCount = 0;
 
-  constructor(
-    submit: (resubmission: Resubmission) => Promise<SubmissionResult | undefined>,
-    hasUndecided: () => boolean,
-  ) {
+  constructor(submit: Submit, hasUndecided: () => boolean) {
     this.#submit = submit;
     this.#hasUndecided = hasUndecided;
   }

@@ -155,7 +155,7 @@ export class Assembler {
     const envelopeCount = batches.reduce((sum, { reference }) => sum + reference.count, 0);
     const hasDuplicates = assembled.count < envelopeCount;
     if (assembled.count === 0) {
-      if (buffer !== undefined) bufferPool.release(buffer);
+      bufferPool.release(buffer);
       return { decision, effective, stale, block: undefined, hasDuplicates };
     }
     this.#duplicates.addNewest(assembled.envelopeIds);

@@ -40,16 +40,13 @@ type BlocksDependencies = AssemblerDependencies &
   CertificationDependencies & { readonly port: BlocksPort };
 
 /** The result of a sequence. `state` is empty unless it can become a checkpoint. */
-export type AssembledSequence = Required<Assembly> & {
-  readonly block:
-    | { readonly number: BlockNumber; readonly hash: Digest; readonly timeMs: number }
-    | undefined;
-  readonly envelopeIds?: Uint8Array | undefined;
-  /** True if envelopes were left out because the chain had them already. */
-  readonly hasDuplicates: boolean;
-  /** Why the config in this sequence is invalid, if it is. */
-  readonly rejection?: AssemblyResult['rejection'];
-};
+export type AssembledSequence = Required<Assembly> &
+  Pick<AssemblyResult, 'hasDuplicates' | 'rejection'> & {
+    readonly block:
+      | { readonly number: BlockNumber; readonly hash: Digest; readonly timeMs: number }
+      | undefined;
+    readonly envelopeIds?: Uint8Array | undefined;
+  };
 
 export interface BlocksPort extends CertificationPort {
   getBatch(digest: Digest): Batch | undefined;
@@ -303,7 +300,7 @@ export class BlocksStage {
         // The ledger got this block before a restart or by state transfer: it only compares the
         // two.
         this.#hasConflict = store.conflictsWith(block);
-        if (block.buffer !== undefined) bufferPool.release(block.buffer);
+        bufferPool.release(block.buffer);
         if (this.#hasConflict) {
           port.onConflict(block.number);
           return;

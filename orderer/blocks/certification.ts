@@ -22,9 +22,9 @@ import { SigningPace, type SigningPaceOptions } from './signing-pace.ts';
 
 export type CertificationOptions = CertifierOptions & SigningPaceOptions & { readonly n: number };
 
-export type CertificationDependencies = Pick<
+export type CertificationDependencies = Omit<
   CertifierDependencies,
-  'signatories' | 'epoch' | 'equivocationDetector' | 'trace' | 'verifyAll' | 'signatureFile'
+  'blockSigner' | 'onInvalidSignature'
 > &
   Pick<SignerDependencies, 'signing'> &
   Pick<Services, 'store' | 'bufferPool'> & {
@@ -188,7 +188,7 @@ export class Certification {
       const prefix = encodeBlockPrefix(block.header, block.data.length);
       const parts = [prefix, block.data, encodeBlockSuffix(metadata)];
       store.append({ number, headerHash, envelopeIds, parts });
-      if (block.buffer !== undefined) bufferPool.release(block.buffer);
+      bufferPool.release(block.buffer);
     }
     this.#dependencies.signatureFile?.flush();
     for (let next = this.#unappended[0]; next !== undefined; next = this.#unappended[0]) {
@@ -239,7 +239,7 @@ export class Certification {
     for (const skipped of this.#certifier.skipTo(store.height)) {
       // A restart has displaced it. Its clients must not be told that it is certified.
       if (store.conflictsWith(skipped)) this.forgetSequences();
-      if (skipped.buffer !== undefined) bufferPool.release(skipped.buffer);
+      bufferPool.release(skipped.buffer);
     }
   }
 }

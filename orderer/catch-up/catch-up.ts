@@ -42,7 +42,7 @@ interface CatchUpPort extends BlockTarget {
 
 export class CatchUp {
   readonly #dependencies: CatchUpDependencies;
-  readonly #transfer: StateTransfer;
+  readonly transfer: StateTransfer;
   readonly repair: BlockRepair;
   readonly #blockRequests: RequestThrottle;
   /** Separate, because a peer requests a state and blocks at the same time. */
@@ -51,7 +51,7 @@ export class CatchUp {
   constructor(dependencies: CatchUpDependencies) {
     const { crypto, configs, store, transport, log, trace, port } = dependencies;
     this.#dependencies = dependencies;
-    this.#transfer = new StateTransfer({
+    this.transfer = new StateTransfer({
       ...ledgerPort(dependencies, port),
       send: (to, kind, bytes) => transport.send(to, kind, bytes),
       onInvalidBlocks: ({ peer }, why) => {
@@ -62,27 +62,17 @@ export class CatchUp {
       onUnusedResponse: ({ peer: replica }, reason, block) =>
         trace?.('blocks not used', { reason, replica, block }),
       stateDigest: (bytes) => toHex(crypto.sha256(bytes)),
-      onComplete: (certificate, state) => port.onCaughtUp(certificate, state),
+      onComplete: port.onCaughtUp,
     });
     this.repair = new BlockRepair(dependencies);
     this.#blockRequests = new RequestThrottle(dependencies);
     this.#stateRequests = new RequestThrottle(dependencies);
   }
 
-  /** True during a state transfer. */
-  get isActive(): boolean {
-    return this.#transfer.isActive;
-  }
-
-  /** True if a peer has refused a block that the state transfer still needs. */
-  get hasRefusal(): boolean {
-    return this.#transfer.hasRefusal;
-  }
-
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
     const isServing = this.#blockRequests.isBusy || this.#stateRequests.isBusy;
-    return this.#transfer.isActive || this.repair.isBusy || isServing;
+    return this.transfer.isActive || this.repair.isBusy || isServing;
   }
 
   /**
@@ -91,7 +81,7 @@ export class CatchUp {
    */
   start(certificate: CheckpointCertificate, from: readonly ReplicaId[], state?: Uint8Array): void {
     const { store, log } = this.#dependencies;
-    if (!this.isActive) {
+    if (!this.transfer.isActive) {
       log({
         level: 'info',
         message: 'catch-up started',
@@ -99,11 +89,11 @@ export class CatchUp {
         to: certificate.height,
       });
     }
-    this.#transfer.start(certificate, from, state);
+    this.transfer.start(certificate, from, state);
   }
 
   close(): void {
-    this.#transfer.close();
+    this.transfer.close();
     this.repair.close();
   }
 
@@ -117,7 +107,7 @@ export class CatchUp {
   }
 
   tick(): void {
-    this.#transfer.tick();
+    this.transfer.tick();
     this.repair.tick();
     this.#blockRequests.tick();
     this.#stateRequests.tick();
@@ -132,12 +122,12 @@ export class CatchUp {
       case frameKinds.stateRequest:
         return this.#serveState(peer, bytes);
       case frameKinds.stateResponse:
-        return this.#transfer.onStateResponse(bytes);
+        return this.transfer.onStateResponse(bytes);
       case frameKinds.blocksRequest:
         return this.#serveBlocks(peer, bytes);
       case frameKinds.blocksResponse:
         return (
-          this.repair.onBlocksResponse(peer, bytes) ?? this.#transfer.onBlocksResponse(peer, bytes)
+          this.repair.onBlocksResponse(peer, bytes) ?? this.transfer.onBlocksResponse(peer, bytes)
         );
       default:
         return undefined;

@@ -2,7 +2,7 @@
 
 import { empty } from '../../ledger/protobuf.ts';
 import type { ReplicaId, Trace } from '../consensus/types.ts';
-import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
+import { ByteReader, ByteWriter, writeU32 } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Transport } from '../transport/transport.ts';
 import type { BlockSource } from './download.ts';
@@ -80,11 +80,10 @@ export function encodeBlocksResponse(
   const head = new ByteWriter(12).u64(from).u32(blocks.length).finish();
   const bytes = blocks.reduce((sum, { length }) => sum + 4 + length, head.length);
   const response = bytes <= buffer.length ? buffer.subarray(0, bytes) : new Uint8Array(bytes);
-  const view = new DataView(response.buffer, response.byteOffset);
   response.set(head);
   let at = head.length;
   for (const block of blocks) {
-    view.setUint32(at, block.length, true);
+    writeU32(response, at, block.length);
     response.set(block, at + 4);
     at += 4 + block.length;
   }

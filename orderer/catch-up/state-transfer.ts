@@ -44,6 +44,7 @@ export class StateTransfer {
     return this.#transfer !== undefined;
   }
 
+  /** True if a peer has refused a block that the transfer still needs. */
   get hasRefusal(): boolean {
     return this.#transfer?.download.hasRefusal === true;
   }

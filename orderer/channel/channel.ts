@@ -95,10 +95,11 @@ export class Channel implements Receiver {
       payload.server.sendWaiting();
       payload.sender.advance();
 
-      // Seal. This follows the decisions, because the open batch may wait for that of the previous batch.
       // `Gathering` measures how long sequences take, because it waits for clients a multiple of that time.
       const { accepted } = this.consensus;
       if (accepted > blocks.state.sequence) gathering.onSequenceInFlight(accepted);
+
+      // Seal. This follows the decisions, because the open batch may wait for that of the previous batch.
       ownBatches.sealIfDue();
 
       // Write: all votes of this turn share one durable write, whose completion causes a further turn. A batch
@@ -362,12 +363,12 @@ export class Channel implements Receiver {
   }
 
   get isCatchingUp(): boolean {
-    return this.#stages.catchUp.isActive;
+    return this.#stages.catchUp.transfer.isActive;
   }
 
-  /** See `CatchUp.hasRefusal`. */
+  /** See `StateTransfer.hasRefusal`. */
   get isTransferRefused(): boolean {
-    return this.#stages.catchUp.hasRefusal;
+    return this.#stages.catchUp.transfer.hasRefusal;
   }
 
   /** Undefined until the peer has reported on its present connection: it may have lost its votes meanwhile. */

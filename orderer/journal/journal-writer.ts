@@ -108,7 +108,7 @@ export class JournalWriter implements Journal {
     this.#lastWrite.durationMs = Math.max(0, this.#lastWrite.durationMs - ms);
   }
 
-  statistics(): { readonly bytes: number; readonly syncMicros: number; readonly groups: number } {
+  statistics(): ReturnType<Journal['statistics']> {
     const sorted = this.#durations.toSorted((a, b) => a - b);
     const syncMicros = Math.round(1000 * (sorted[sorted.length >> 1] ?? 0));
     const waiting = this.#queue.reduce((sum, group) => sum + group.bytes, this.#openGroup.bytes);

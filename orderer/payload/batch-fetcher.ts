@@ -10,22 +10,17 @@
 
 import { comesBefore } from '../consensus/references.ts';
 import type { BatchId, Digest, Reference, ReplicaId, Trace } from '../consensus/types.ts';
-import type { PayloadOptions } from './port.ts';
+import type { PayloadOptions, PayloadPort } from './port.ts';
 import { ResponseTimes } from './response-times.ts';
 
-type FetcherPort = {
+type FetcherPort = Pick<PayloadPort, 'canTakeEffect' | 'onVotable' | 'roundTicks'> & {
   /** False if the holder is not connected. */
   sendRequest(holder: ReplicaId, digest: Digest): boolean;
-  canTakeEffect(id: BatchId): boolean;
   /** True if the batch could be stored now, if this holder sent it. */
   hasRoom(id: BatchId, holder: ReplicaId): boolean;
   /** True if b+1 replicas offer the batch under this ID, so that it exists. */
   isCertain(id: BatchId): boolean;
   isPrimary(): boolean;
-  /** The number of a needed batch has taken effect, so its payload is needed no more. */
-  onObsolete(reference: Reference): void;
-  /** The time that a quorum takes to answer. */
-  roundTicks(): number;
   nowMs(): number;
   readonly trace?: Trace | undefined;
 };
@@ -221,7 +216,8 @@ export class BatchFetcher {
     if (canTakeEffect && isWanted) return true;
     this.#cancel(request);
     this.#explain(canTakeEffect ? 'no holder returned it' : 'its number has taken effect', id);
-    if (!canTakeEffect && need !== undefined) this.#port.onObsolete(need.reference);
+    // The number of a needed batch has taken effect, so its payload is needed no more.
+    if (!canTakeEffect && need !== undefined) this.#port.onVotable(need.reference, 'any');
     return false;
   }
 

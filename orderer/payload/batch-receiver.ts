@@ -53,17 +53,9 @@ export class BatchReceiver {
   }
 
   /** Receives a batch that its origin pushed. False if no correct origin would send it. */
-  onPush(
-    peer: PeerId,
-    {
-      bytes,
-      split: envelopesOffset,
-      hash2: envelopesHash,
-    }: Pick<PayloadRecord, 'bytes' | 'split' | 'hash2'>,
-  ): boolean {
-    const { bulk } = this.#dependencies;
-    const received = readBatch(bulk, this.#options.epoch, bytes, this.#options, envelopesHash);
-    if (received?.split !== envelopesOffset || received.reference.origin !== peer) return false;
+  onPush(peer: PeerId, record: Pick<PayloadRecord, 'bytes' | 'split' | 'hash2'>): boolean {
+    const received = this.#read(record.bytes, record.hash2);
+    if (received?.split !== record.split || received.reference.origin !== peer) return false;
     const outcome = this.#receive(peer, received, 'push');
     if (outcome === 'unsigned') return this.#parts.unsigned.onPush(peer, received.reference);
     // The origin does not push the batch again. So it is noted as a holder, and is asked when there is room.
@@ -78,13 +70,11 @@ export class BatchReceiver {
    * batch would never arrive. So a response counts whether or not its request is still open.
    */
   onResponse(peer: PeerId, bytes: Uint8Array): boolean {
-    const { bulk } = this.#dependencies;
-    const received = readBatch(bulk, this.#options.epoch, bytes, this.#options);
+    const received = this.#read(bytes);
     if (received === undefined) return false;
     this.#parts.fetcher.responseTimes.onResponse(peer, received.reference);
     if (this.#receive(peer, received, 'response') !== 'unsigned') return true;
-    const account = this.#parts.store.originAccounts[received.reference.origin]!;
-    return this.#parts.unsigned.onResponse(received, () => this.#store(received, account));
+    return this.#parts.unsigned.onResponse(received, () => this.#store(received));
   }
 
   /**
@@ -93,21 +83,23 @@ export class BatchReceiver {
    * version has written may lack the signature of the origin. The life of the batch begins with the first copy that has it.
    */
   replay(bytes: Uint8Array, journalled: number): void {
-    const { bulk, port } = this.#dependencies;
+    const { port } = this.#dependencies;
     const { store, life } = this.#parts;
-    const received = readBatch(bulk, this.#options.epoch, bytes, this.#options);
+    const received = this.#read(bytes);
     if (received === undefined || !port.canTakeEffect(received.reference)) return;
-    const stored = this.#store(
-      received,
-      store.originAccounts[received.reference.origin]!,
-      journalled,
-    );
+    const account = store.originAccounts[received.reference.origin];
+    const stored = this.#store(received, account, journalled);
     if (stored === undefined) return;
     stored.journalled = Math.max(stored.journalled, journalled);
     if (stored.state !== 'unsigned' || !verifyOrigin(this.#options, this.#dependencies, received))
       return;
     writeSignature(stored.batch, signatureOf(received));
     life.begin(stored);
+  }
+
+  #read(bytes: Uint8Array, envelopesHash?: Uint8Array): ReceivedBatch | undefined {
+    const options = this.#options;
+    return readBatch(this.#dependencies.bulk, options.epoch, bytes, options, envelopesHash);
   }
 
   #receive(
@@ -182,7 +174,7 @@ export class BatchReceiver {
   }
 
   /** Returns the copy that is stored already, if there is one. Undefined if an envelope is not admissible. */
-  #store(received: ReceivedBatch, account: Account, journalled?: number): StoredBatch | undefined {
+  #store(received: ReceivedBatch, account?: Account, journalled?: number): StoredBatch | undefined {
     const { store } = this.#parts;
     const existing = store.get(received.reference.digest);
     if (existing !== undefined) return existing;

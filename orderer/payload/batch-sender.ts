@@ -65,7 +65,7 @@ export class BatchSender {
       (gate !== undefined && (batch.bytes.length >= heldBytesMin || gate.countUnsent() > 0));
     if (!mustWait) this.broadcast(batch);
     // The store journals it.
-    const stored = this.#store.add(batch, this.#store.originAccounts[this.#options.self]!);
+    const stored = this.#store.add(batch);
     stored.isUnsent = mustWait;
     this.#life.begin(stored);
     if (!mustWait) return;

@@ -119,8 +119,15 @@ export class BatchStore {
     return this.#readyCounts[origin]! < 4 * this.#options.window;
   }
 
-  /** Stores a batch, and appends it to the journal. `journalled` is given for a batch that comes from there. */
-  add(batch: Batch, account: Account, journalled?: number): StoredBatch {
+  /**
+   * Stores a batch, and appends it to the journal. By default it counts against its origin.
+   * `journalled` is given for a batch that comes from the journal.
+   */
+  add(
+    batch: Batch,
+    account = this.originAccounts[batch.reference.origin]!,
+    journalled?: number,
+  ): StoredBatch {
     const stored: StoredBatch = {
       batch,
       account,

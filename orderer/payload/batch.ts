@@ -151,14 +151,9 @@ function signatureLength(bytes: Uint8Array, split: number): number {
   return bytes[offset]! + 256 * bytes[offset + 1]!;
 }
 
-/** The head of a received batch. Its format is valid; the envelopes have not been scanned. */
-export type ReceivedBatch = {
-  readonly reference: Reference;
+/** A received batch, not copied. The format of its head is valid; the envelopes have not been scanned. */
+export type ReceivedBatch = Pick<Batch, 'reference' | 'bytes' | 'split' | 'envelopesHash'> & {
   readonly configSequence: number;
-  /** The whole batch, not copied. */
-  readonly bytes: Uint8Array;
-  readonly split: number;
-  readonly envelopesHash: Uint8Array;
 };
 
 /**

@@ -4,10 +4,14 @@
  * the name of another. In the fault model `crash` no replica would, so batches are not signed there.
  */
 
-import { type Batch, encodeBatchId, signatureOf, writeSignature } from './batch.ts';
+import {
+  type Batch,
+  encodeBatchId,
+  type ReceivedBatch,
+  signatureOf,
+  writeSignature,
+} from './batch.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
-
-type SignedBatch = Pick<Batch, 'reference' | 'bytes' | 'split'>;
 
 /**
  * Calls back when the batch may be sent. One that needs no signature waits for those of earlier blocks all the same, so
@@ -32,7 +36,7 @@ export function signBatch(
 export function verifyOrigin(
   { faultModel, epoch }: PayloadOptions,
   { keys, equivocationDetector }: PayloadDependencies,
-  batch: SignedBatch,
+  batch: ReceivedBatch,
 ): boolean {
   if (faultModel.name === 'crash') return true;
   const { origin } = batch.reference;

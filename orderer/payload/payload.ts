@@ -54,17 +54,15 @@ export class PayloadStage {
     const store = new BatchStore(options, dependencies);
     const attestations = new Attestations(options.n, options.window);
     const fetcher = new BatchFetcher(options, {
+      ...port,
       sendRequest: (holder, digest) => {
         if (holder === options.self || !transport.isConnected(holder)) return false;
         const request = new ByteWriter(32).digest(digest).finish();
         return transport.send(holder, frameKinds.payloadRequest, request);
       },
-      canTakeEffect: (id) => port.canTakeEffect(id),
       hasRoom: (id, holder) => this.receiver.findAccount(id, holder) !== undefined,
       isCertain: (id) => attestations.countOffers(id) > options.faultModel.b,
       isPrimary: () => port.primary() === options.self,
-      onObsolete: (reference) => port.onVotable(reference, 'any'),
-      roundTicks: () => port.roundTicks(),
       nowMs: () => timers.nowMs(),
       trace,
     });

@@ -77,10 +77,9 @@ export type ChannelEnvironment = Environment & {
   readonly configs: ConfigHistory;
   /** The channel in the running epoch. */
   channel(): Channel;
+  /** True for an entry with the id and the key of this orderer. One with another key may be that of its predecessor. */
+  readonly isOwn: (consenter: Consenter) => boolean;
 };
-
-type EpochParts = Pick<NodeOptions, 'self'> &
-  Pick<ChannelDependencies, 'signer' | 'scanner' | 'transport' | 'signatureVerifiers'>;
 
 /** Signer of an orderer that is not a consenter. */
 const noSigner: OrdererSigner = {
@@ -94,7 +93,7 @@ export function createEpochParts(
   environment: Environment,
   epoch: Epoch,
   standbyCause: string | undefined,
-): EpochParts {
+) {
   const { config } = epoch;
   const position = config.consenters.findIndex((consenter) => environment.isSelf(consenter));
   const ownConsenter = config.consenters[position];

@@ -5,6 +5,7 @@
  */
 
 import { strict as assert } from 'node:assert';
+import { attempt } from '../../base/attempt.ts';
 import type { NewBlock } from '../../ledger/store-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { TransparencyLog } from '../../proofs/log/transparency-log.ts';
@@ -21,7 +22,12 @@ import { SignatureFile } from '../recovery/signature-file.ts';
 import { guardReceiver } from '../transport/guarded-receiver.ts';
 import { AmnesiaRecovery } from './amnesia-recovery.ts';
 import { Backlog } from './backlog.ts';
-import { createEpochParts, type Environment, membershipOf } from './environment.ts';
+import {
+  type ChannelEnvironment,
+  createEpochParts,
+  type Environment,
+  membershipOf,
+} from './environment.ts';
 import { EpochCounter } from './epoch-counter.ts';
 import { FetchGuard } from './fetch-guard.ts';
 import { ObserverMode } from './observer-mode.ts';
@@ -64,7 +70,14 @@ export class EpochManager {
     this.#genesisEpoch = this.#epochOf(genesisBlock);
     const { config } = this.#genesisEpoch;
     this.configs = new ConfigHistory(config);
-    const shared = { ...environment, configs: this.configs, channel: () => this.channel };
+    const shared: ChannelEnvironment = {
+      ...environment,
+      configs: this.configs,
+      channel: () => this.channel,
+      // A key file that cannot be read is reported when an epoch needs it.
+      isOwn: (each) =>
+        environment.isSelf(each) && attempt(() => environment.signer(each)) !== undefined,
+    };
     this.transparencyLog = new TransparencyLog({
       ...shared,
       getSignedStart: () => this.summaries.current?.treeStart,

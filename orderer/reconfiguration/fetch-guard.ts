@@ -20,7 +20,6 @@
  * Abandoned blocks could also arrive as decisions or in a state transfer. `isEpochInDoubt` closes those ways.
  */
 
-import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
@@ -110,7 +109,7 @@ export class FetchGuard {
     blocks: readonly FetchedBlock[],
     later: readonly ChannelConfig[],
   ): Promise<number> => {
-    const { configs, store, log } = this.#dependencies;
+    const { configs, store } = this.#dependencies;
     const last = blocks.at(-1);
     const trusted = this.#trusted;
     if (trusted === undefined) this.#trustedSearch = undefined;
@@ -131,12 +130,15 @@ export class FetchGuard {
       if (this.openAnchor === undefined) this.#endSearch();
       return blocks.length;
     }
-    if (this.#refusedHeight <= store.height) {
-      const why = `too few orderers confirm block ${last.number}, so a chain restart may have abandoned it`;
-      log({ level: 'info', message: 'chain follower: blocks not appended yet', why });
-    }
+    if (this.#refusedHeight <= store.height)
+      this.#logWait(
+        `too few orderers confirm block ${last.number}, so a chain restart may have abandoned it`,
+      );
     this.#refusedHeight = Math.max(this.#refusedHeight, last.number + 1);
-    this.#startSearch();
+    if (!this.#isClosed) {
+      this.#search ??= this.#createSearch();
+      this.#startSearch(this.#search, this.openAnchor);
+    }
     return 0;
   };
 
@@ -155,23 +157,16 @@ export class FetchGuard {
 
   /** Counts the blocks from which hashes are known to lead to the given anchor. If there are none, it starts the search. */
   #countLinked(blocks: readonly FetchedBlock[], trusted: Anchor): number {
-    const { remoteChains, configs } = this.#dependencies;
     const last = blocks.findLastIndex(
       ({ number, headerHash }) =>
         toHex(headerHash) === trusted.hash || this.#trustedSearch?.has(number, headerHash),
     );
     if (last >= 0 || this.#isClosed) return last + 1;
     if (this.#trustedSearch === undefined) {
-      const why = `hash links must first lead to the trust anchor of block ${trusted.number}`;
-      this.#dependencies.log({
-        level: 'info',
-        message: 'chain follower: blocks not appended yet',
-        why,
-      });
+      this.#logWait(`hash links must first lead to the trust anchor of block ${trusted.number}`);
       this.#trustedSearch = this.#createSearch();
     }
-    for (const address of remoteChains.addresses(configs.newest))
-      this.#trustedSearch.start(this.#chainAt(address), trusted);
+    this.#startSearch(this.#trustedSearch, trusted);
     return 0;
   }
 
@@ -199,20 +194,24 @@ export class FetchGuard {
     return anchor && anchor.number >= this.#dependencies.store.height ? anchor : undefined;
   }
 
-  #startSearch(): void {
+  #logWait(why: string): void {
+    this.#dependencies.log({
+      level: 'info',
+      message: 'chain follower: blocks not appended yet',
+      why,
+    });
+  }
+
+  #startSearch(search: AnchorSearch, anchor: Anchor | undefined): void {
     const { remoteChains, configs } = this.#dependencies;
-    if (this.#isClosed) return;
-    const anchor = this.openAnchor;
-    this.#search ??= this.#createSearch();
     for (const address of remoteChains.addresses(configs.newest))
-      this.#search.start(this.#chainAt(address), anchor);
+      search.start(this.#chainAt(address), anchor);
   }
 
   #createSearch(): AnchorSearch {
-    const { configs, isSelf, signer } = this.#dependencies;
+    const { configs } = this.#dependencies;
     return new AnchorSearch({
       ...this.#dependencies,
-      isOwn: (consenter) => isSelf(consenter) && attempt(() => signer(consenter)) !== undefined,
       // The channel may have shrunk since the backup, and only a quorum of it may be running. Asking for as many witnesses
       // as the larger config needed would then keep this orderer out for ever.
       isWitnessed: (block, config) => {

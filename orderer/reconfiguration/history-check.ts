@@ -192,11 +192,8 @@ type Forgotten = {
 
 type Remembered = Pick<HistoryCheckDependencies, 'self' | 'height' | 'lastSequence'>;
 
-/** True if `self` has signed this block of the own chain, and neither its ledger nor its journal accounts for that. */
-export const isForgotten = (bytes: Uint8Array, remembered: Remembered): boolean =>
-  findForgotten(bytes, remembered) !== undefined;
-
-function findForgotten(
+/** Defined if `self` has signed this block, and neither its ledger nor its journal accounts for that. */
+export function findForgotten(
   bytes: Uint8Array,
   { self, height, lastSequence }: Remembered,
 ): Forgotten | undefined {

@@ -5,13 +5,12 @@
 import { headerHash, parseBlock, parseRawDataBlock } from '../../ledger/block.ts';
 import { isOperatorRestart } from '../../ledger/config/operator-restart.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
-import type { NewBlock } from '../../ledger/store-interface.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { Services } from '../services/services.ts';
 import { appendRun } from '../verification/received-blocks.ts';
 
 type Dependencies = Pick<Services, 'crypto' | 'configs' | 'store' | 'log'>;
-type Appender = { append(block: NewBlock): void };
+type Appender = Pick<Services['store'], 'append'>;
 
 export const notARestart =
   'the block is not a restart block of this chain under its current config';

@@ -5,7 +5,6 @@
  * The own ledger is examined at the start: if it has such a block, the journal has lost its end.
  */
 
-import { attempt } from '../../base/attempt.ts';
 import {
   isOwnCertificate,
   isSignerHeader,
@@ -18,7 +17,7 @@ import { concat } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store-interface.ts';
 import { versionGateOf } from '../encoding/protocol-versions.ts';
 import type { ChannelEnvironment } from './environment.ts';
-import { HistoryCheck, type HistoryCheckDependencies, isForgotten } from './history-check.ts';
+import { findForgotten, HistoryCheck, type HistoryCheckDependencies } from './history-check.ts';
 
 type RollbackGuardDependencies = ChannelEnvironment & {
   /** The check has ended. A fetched block can still reveal an old copy later. */
@@ -120,17 +119,12 @@ export class RollbackGuard {
     const bytes = parts.length === 1 ? parts[0]! : concat(parts);
     const remembered = { self, height: number, lastSequence: consensus.lastJournalled };
     // An orderer of Fabric may have had this key before.
-    if (isForgotten(bytes, remembered) && isOwnBlock(bytes)) this.#finish(true);
+    if (findForgotten(bytes, remembered) && isOwnBlock(bytes)) this.#finish(true);
   };
 
-  /** An entry with the id of this orderer and another key may be that of its predecessor. */
   #ownEntryIn(config: ChannelConfig): Consenter | undefined {
-    if (this.#own?.config !== config) {
-      const { isSelf, signer } = this.#dependencies;
-      // A key file that cannot be read is reported when an epoch needs it.
-      const entry = config.consenters.find((each) => isSelf(each) && attempt(() => signer(each)));
-      this.#own = { config, entry };
-    }
+    if (this.#own?.config !== config)
+      this.#own = { config, entry: config.consenters.find(this.#dependencies.isOwn) };
     return this.#own.entry;
   }
 

@@ -146,7 +146,7 @@ async function assembleOrder(
     if (result.block === undefined) continue;
     const rank = sequence <= order.decided ? decidedRank : (order.chainView ?? 0);
     const block = copyOf(result.block, rank);
-    if (result.block.buffer !== undefined) bufferPool.release(result.block.buffer);
+    bufferPool.release(result.block.buffer);
     // A chain is decided as a whole. Votes for single sequences may be right after a wrong one.
     if (store.conflictsWith(block) && order.chainView !== undefined && rank !== decidedRank)
       return undefined;

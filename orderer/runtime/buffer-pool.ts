@@ -31,8 +31,9 @@ export class BufferPool {
     return buffer;
   }
 
-  /** Releases an array that was acquired here. */
-  release(buffer: Uint8Array): void {
+  /** Releases an array that was acquired here, if there is one. */
+  release(buffer: Uint8Array | undefined): void {
+    if (buffer === undefined) return;
     const sizeLog2 = 31 - Math.clz32(buffer.length);
     assert(
       buffer.length === (1 << sizeLog2) >>> 0 && buffer.byteOffset === 0,
