@@ -8,7 +8,6 @@ import { listen } from '../orderer/host/listen.ts';
 import { channelMetrics, formerWorkerMetrics } from '../orderer/host/operations/host-metrics.ts';
 import { closeHttpServer } from '../orderer/host/operations/management-server.ts';
 import { MetricRegistry } from '../orderer/host/operations/metric-registry.ts';
-import type { RunningOrderer } from '../orderer/host/process.ts';
 import type { Log } from '../orderer/observability/log.ts';
 import { type HostSettings, isLoopback } from '../orderer/settings/host-settings.ts';
 import { SettingsError } from '../orderer/settings/settings-reader.ts';
@@ -30,7 +29,7 @@ import { spellKey } from './settings/verbatim-settings.ts';
 import { openCredentials } from './tls/credentials.ts';
 
 /** The channels of this orderer, and the port that they share with the clients. */
-export type OrdererChannels = Registrar &
+type OrdererChannels = Registrar &
   Pick<FabricRegistrar, 'createPort' | 'addCredentials' | 'checkKeptKeys' | 'port' | 'close'> & {
     readonly joined: readonly Channel[];
   };
@@ -51,17 +50,10 @@ export type OrdererOptions = {
   readonly version: Version;
 };
 
-export interface Orderer extends RunningOrderer {
-  readonly addresses: Readonly<Record<'general' | 'admin' | 'operations', AddressInfo>> & {
-    /** Undefined if the REST interface is off. */
-    readonly rest?: AddressInfo;
-  };
-}
-
 type Closers = (() => void | Promise<void>)[];
 
 /** Resolves when all servers are open. Throws an error that names the cause, and closes what was open. */
-export async function startOrderer(options: OrdererOptions): Promise<Orderer> {
+export async function startOrderer(options: OrdererOptions) {
   const closers: Closers = [];
   const close = async (): Promise<void> => {
     for (const closer of closers.splice(0).reverse()) await closer();
@@ -86,7 +78,7 @@ async function open(
     version,
   }: OrdererOptions,
   closers: Closers,
-): Promise<Omit<Orderer, 'close'>> {
+) {
   const { general, admin, cluster, participation } = settings;
   const log = logs('orderer.common.server');
   for (const message of settings.warnings) log({ level: 'warn', message });

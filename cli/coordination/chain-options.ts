@@ -6,7 +6,7 @@ import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import type { FollowerOptions } from '../../coordination/chain/follower.ts';
 import type { Log } from '../../coordination/chain/log.ts';
-import { NodeConnection } from '../../coordination/connection/node-connection.ts';
+import { connectToNode } from '../../coordination/connection/node-connection.ts';
 import { isOrdererIdentity } from '../../coordination/state/apply.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
@@ -103,10 +103,7 @@ export async function followerOptions(flags: ChainFlags, log?: Log) {
   const urls = found.map((url) => url.slice(0, -path.length));
   return {
     credentials: { crypto: fastestCrypto, genesis, signer, creator },
-    orderers: urls.map((url) => {
-      const read = () => credentialsAt(url)[0]!;
-      return new NodeConnection(url, config.channel, read(), read);
-    }),
+    orderers: urls.map((url) => connectToNode(url, config.channel, () => credentialsAt(url)[0]!)),
     snapshotFolder: flags.snapshots ?? defaultSnapshotFolder(toHex(first.hash)),
     ...(log ? { log } : { log: () => {}, onRestart: printRestart }),
   } satisfies FollowerOptions;

@@ -20,19 +20,17 @@ import { areDefaultLimits } from '../state/limits.ts';
 import { gatewayNumbers } from '../state/operations.ts';
 import { expiryOf } from '../state/sessions.ts';
 import type { AppliedChain } from './applied-chain.ts';
-import { ChainReader } from './current-chain.ts';
+import { ChainReader, type ChainSources } from './current-chain.ts';
 import type { Log } from './log.ts';
-import { type OrdererConnection, OrdererSelector, type Refusal } from './orderer-selector.ts';
+import { OrdererSelector, type Refusal } from './orderer-selector.ts';
 import { Publisher } from './publisher.ts';
 import { Recovery, type Reopening } from './recovery.ts';
 import { type Lane, Sequencer } from './sequencer.ts';
-import type { Credentials } from './snapshot-file.ts';
 import { type SnapshotOptions, Snapshots } from './snapshots.ts';
 
 export type FollowerOptions = SnapshotOptions &
-  Reopening & {
-    readonly credentials: Credentials;
-    readonly orderers: readonly OrdererConnection[];
+  Reopening &
+  ChainSources & {
     readonly log: Log;
     /** Called for each chain restart on which the tree rests. By default, the restart is logged. */
     readonly onRestart?: ((restart: OperatorRestart) => void) | undefined;

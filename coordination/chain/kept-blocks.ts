@@ -3,15 +3,11 @@ import { recentBytesOf } from '../../ledger/coordination/kept-blocks.ts';
 import type { AppliedChain } from './applied-chain.ts';
 
 /** A place in the chain. The counts are those of `AppliedChain`. */
-export type Position = {
-  readonly height: number;
-  readonly envelopeCount: number;
-  readonly byteCount: number;
-};
+export type Position = Readonly<ReturnType<typeof positionOf>>;
 
 export const chainStart: Position = { height: 1, envelopeCount: 0, byteCount: 0 };
 
-export const positionOf = ({ head, envelopeCount, byteCount }: AppliedChain): Position => ({
+export const positionOf = ({ head, envelopeCount, byteCount }: AppliedChain) => ({
   height: head.height,
   envelopeCount,
   byteCount,

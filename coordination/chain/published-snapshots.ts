@@ -36,7 +36,7 @@ export type PublishedSnapshot = SnapshotSource & {
 
 type UnfinishedSnapshot = {
   readonly head: ChainHead;
-  readonly check: SnapshotStreamCheck;
+  readonly check: ReturnType<typeof createStreamCheck>;
   nextIndex: number;
 };
 
@@ -86,7 +86,7 @@ export class PublishedSnapshots {
     if (source.creator !== this.#ownCreator && !isListedGateway(head.config, creator)) return;
     const ofCreator = this.#unfinished.get(source.creator) ?? new Map<string, UnfinishedSnapshot>();
     this.#unfinished.set(source.creator, ofCreator);
-    const check = new SnapshotStreamCheck(this.#crypto, head, creator);
+    const check = createStreamCheck(this.#crypto, head, creator);
     ofCreator.set(keyOf(source), { head, check, nextIndex: 0 });
     if (ofCreator.size > unfinishedMax) ofCreator.delete(ofCreator.keys().next().value!);
   }
@@ -115,53 +115,42 @@ const keyOf = ({ gateway, height }: SnapshotSource): string => `${gateway} ${hei
 /** With its length. A signature of P-256 in DER is the longest. */
 const signatureBytesMax = 4 + 72;
 
-/** Checks the position and the signature of a snapshot (`snapshot-file.ts`) as it passes, and keeps few of its bytes. */
-class SnapshotStreamCheck {
-  readonly #crypto: Crypto;
-  readonly #head: ChainHead;
-  readonly #creator: Uint8Array;
+/**
+ * Checks a snapshot (`snapshot-file.ts`) as it passes, and keeps few of its bytes. `head` and `creator`: the position
+ * and the signer that it must have.
+ */
+function createStreamCheck(crypto: Crypto, head: ChainHead, creator: Uint8Array) {
   /** The bytes between the last chunk and the signature. */
-  readonly #separator: Uint8Array;
-  readonly #hash = new SnapshotHash();
-  #magic = '';
+  const separator = new JuteWriter().int(0).buffer(creator).finish();
+  const hash = new SnapshotHash();
+  let magic = '';
   /** The last bytes so far. They are not hashed yet, because they may be the separator and the signature. */
-  #end = Buffer.alloc(0);
+  let end = Buffer.alloc(0);
 
-  /** `head` and `creator`: the position and the signer that the snapshot must have. */
-  constructor(crypto: Crypto, head: ChainHead, creator: Uint8Array) {
-    this.#crypto = crypto;
-    this.#head = head;
-    this.#creator = creator;
-    this.#separator = new JuteWriter().int(0).buffer(creator).finish();
-  }
-
-  add(bytes: Uint8Array): void {
-    const magic = bytes.subarray(0, magicBytes - this.#magic.length);
-    this.#magic += String.fromCharCode(...magic);
-    const unhashed = Buffer.concat([this.#end, bytes.subarray(magic.length)]);
-    const endAt = Math.max(0, unhashed.length - this.#separator.length - signatureBytesMax);
-    this.#hash.add(unhashed.subarray(0, endAt));
-    this.#end = Buffer.from(unhashed.subarray(endAt));
-  }
-
-  /** Call once, after the last bytes. Returns undefined if the snapshot is invalid. */
-  finish(): SnapshotDigests | undefined {
-    const separatorAt = this.#end.lastIndexOf(this.#separator);
-    if (separatorAt < 0 || !this.#hasPosition()) return undefined;
-    this.#hash.add(this.#end.subarray(0, separatorAt));
-    const { digests } = this.#hash;
-    const signature = new JuteReader(this.#end.subarray(separatorAt + this.#separator.length));
-    const isSigned = isSnapshotSignature(this.#crypto, this.#creator, digests, signature.buffer());
-    return isSigned ? digests : undefined;
-  }
-
-  #hasPosition(): boolean {
-    const reader = new JuteReader(this.#hash.position.subarray(4));
+  function hasPosition(): boolean {
+    const reader = new JuteReader(hash.position.subarray(4));
     const [_genesisHash, height, tip] = [reader.buffer(), reader.long(), reader.buffer()];
-    return (
-      magicPattern.test(this.#magic) &&
-      height === this.#head.height &&
-      equalBytes(tip, this.#head.tip)
-    );
+    return magicPattern.test(magic) && height === head.height && equalBytes(tip, head.tip);
   }
+
+  return {
+    add(bytes: Uint8Array): void {
+      const ofMagic = bytes.subarray(0, magicBytes - magic.length);
+      magic += String.fromCharCode(...ofMagic);
+      const unhashed = Buffer.concat([end, bytes.subarray(ofMagic.length)]);
+      const endAt = Math.max(0, unhashed.length - separator.length - signatureBytesMax);
+      hash.add(unhashed.subarray(0, endAt));
+      end = Buffer.from(unhashed.subarray(endAt));
+    },
+
+    /** Call once, after the last bytes. Returns undefined if the snapshot is invalid. */
+    finish(): SnapshotDigests | undefined {
+      const separatorAt = end.lastIndexOf(separator);
+      if (separatorAt < 0 || !hasPosition()) return undefined;
+      hash.add(end.subarray(0, separatorAt));
+      const { digests } = hash;
+      const signature = new JuteReader(end.subarray(separatorAt + separator.length)).buffer();
+      return isSnapshotSignature(crypto, creator, digests, signature) ? digests : undefined;
+    },
+  };
 }

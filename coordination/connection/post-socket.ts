@@ -23,10 +23,10 @@ export class PostSocket {
   /** Not the socket's timeout, which a server could put off with a byte now and then. */
   readonly #timer = setTimeout(() => this.#fail(new Error('timeout')), timeoutMs).unref();
 
-  constructor(url: URL, type: string, credentials: AnyCredentials = {}) {
+  constructor(url: URL, credentials: AnyCredentials) {
     const onBytes = (bytes: Buffer): void => this.#onBytes(bytes);
     this.#socket = openHttpSocket(url, credentials, Buffer.allocUnsafe(readBytes), onBytes);
-    this.#head = `${beginRequest('POST', url, credentials)}content-type: ${type}\r\ncontent-length: `;
+    this.#head = `${beginRequest('POST', url, credentials)}content-type: application/octet-stream\r\ncontent-length: `;
     this.#socket.on('error', (error) => this.#fail(error));
     this.#socket.on('end', () => this.#fail(new ResponseError('the connection was closed', true)));
   }

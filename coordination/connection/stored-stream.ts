@@ -1,5 +1,4 @@
 /** Reads `/blocks/stored/stream` of one orderer, and hands each block over in the read that completes it. */
-import type { Socket } from 'node:net';
 import type { AnyCredentials } from '../../client/key-connection.ts';
 import { ResponseError } from '../../client/request.ts';
 import { empty, readVarint } from '../../ledger/protobuf.ts';
@@ -22,72 +21,72 @@ export type BlockListener = {
   onEnd(error: Error): void;
 };
 
-export class StoredStream {
-  readonly #listener: BlockListener;
-  readonly #socket: Socket;
-  readonly #response = new StreamedResponse((bytes) => this.#onBody(bytes));
-  readonly #splitter = new ItemSplitter();
+/** Returns the function that stops it. */
+export function readStoredStream(
+  url: URL,
+  credentials: AnyCredentials,
+  listener: BlockListener,
+): () => void {
+  const response = new StreamedResponse(onBody);
+  const splitter = new ItemSplitter();
   /** The body of a response that is no stream, with one character for each byte. */
-  #problem = '';
-  #heartbeats = { count: 0, sinceMs: 0 };
-  #isStopped = false;
+  let problem = '';
+  let heartbeats = { count: 0, sinceMs: 0 };
+  let isStopped = false;
+  const socket = openHttpSocket(url, credentials, Buffer.allocUnsafe(readBytes), onBytes)
+    .on('error', fail)
+    .on('end', onEnd)
+    .setTimeout(timeoutMs, () => fail(new Error('timeout')));
+  socket.write(`${beginRequest('GET', url, credentials)}connection: close\r\n\r\n`);
 
-  constructor(url: URL, credentials: AnyCredentials, listener: BlockListener) {
-    this.#listener = listener;
-    const onBytes = (bytes: Buffer): void => this.#onBytes(bytes);
-    this.#socket = openHttpSocket(url, credentials, Buffer.allocUnsafe(readBytes), onBytes)
-      .on('error', (error) => this.#fail(error))
-      .on('end', () => this.#onEnd())
-      .setTimeout(timeoutMs, () => this.#fail(new Error('timeout')));
-    this.#socket.write(`${beginRequest('GET', url, credentials)}connection: close\r\n\r\n`);
+  function onBytes(bytes: Buffer): void {
+    const state = response.read(bytes);
+    if (state === 'complete') onEnd();
+    else if (state === 'malformed') fail(new ResponseError('the response is not HTTP'));
   }
 
-  #onBytes(bytes: Buffer): void {
-    const state = this.#response.read(bytes);
-    if (state === 'complete') this.#onEnd();
-    else if (state === 'malformed') this.#fail(new ResponseError('the response is not HTTP'));
-  }
-
-  #onBody(bytes: Buffer): void {
-    if (this.#isStopped) return;
-    if (this.#response.status !== 200) {
-      this.#problem += bytes.toString('latin1');
-      if (this.#problem.length > problemBytesMax) this.#onEnd();
+  function onBody(bytes: Buffer): void {
+    if (isStopped) return;
+    if (response.status !== 200) {
+      problem += bytes.toString('latin1');
+      if (problem.length > problemBytesMax) onEnd();
       return;
     }
-    const items = this.#splitter.push(bytes);
-    if (items === undefined) this.#fail(new ResponseError('the stream is not a list of blocks'));
+    const items = splitter.push(bytes);
+    if (items === undefined) fail(new ResponseError('the stream is not a list of blocks'));
     for (const item of items ?? []) {
-      if (this.#isStopped) return;
-      if (item.length > 0) this.#listener.onBlock(item);
-      else this.#onHeartbeat();
+      if (isStopped) return;
+      if (item.length > 0) listener.onBlock(item);
+      else onHeartbeat();
     }
   }
 
-  #onHeartbeat(): void {
+  function onHeartbeat(): void {
     const now = performance.now();
-    if (now - this.#heartbeats.sinceMs > 1_000) this.#heartbeats = { count: 0, sinceMs: now };
-    if (++this.#heartbeats.count > heartbeatsPerSecondMax)
-      this.#fail(new ResponseError('the stream has too many heartbeats'));
+    if (now - heartbeats.sinceMs > 1_000) heartbeats = { count: 0, sinceMs: now };
+    if (++heartbeats.count > heartbeatsPerSecondMax)
+      fail(new ResponseError('the stream has too many heartbeats'));
   }
 
-  #onEnd(): void {
-    const { status } = this.#response;
-    if (status === 0) this.#fail(new ResponseError('the connection was closed', true));
-    else if (status === 200) this.#fail(new ResponseError('the orderer ended the stream', true));
-    else this.#fail(toFailure(status, Buffer.from(this.#problem, 'latin1').toString()));
+  function onEnd(): void {
+    const { status } = response;
+    if (status === 0) fail(new ResponseError('the connection was closed', true));
+    else if (status === 200) fail(new ResponseError('the orderer ended the stream', true));
+    else fail(toFailure(status, Buffer.from(problem, 'latin1').toString()));
   }
 
-  #fail(error: Error): void {
-    if (this.#isStopped) return;
-    this.stop();
-    this.#listener.onEnd(error);
+  function fail(error: Error): void {
+    if (isStopped) return;
+    stop();
+    listener.onEnd(error);
   }
 
-  stop(): void {
-    this.#isStopped = true;
-    this.#socket.destroy();
+  function stop(): void {
+    isStopped = true;
+    socket.destroy();
   }
+
+  return stop;
 }
 
 /** Splits a stream into items, each of which follows its length as a varint. */

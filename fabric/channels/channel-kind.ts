@@ -20,7 +20,7 @@ import { journalOwner, readGenesisBlock, readJoinBlock } from './channel-folder.
 import { createClientRules } from './client-rules.ts';
 import { measureDurations } from './durations.ts';
 import { copyChain } from './onboarding.ts';
-import { OrderQueue } from './order-queue.ts';
+import { createOrderQueue } from './order-queue.ts';
 import { OtherOrderers } from './other-orderers.ts';
 import { type Credentials, OwnCredentials } from './own-credentials.ts';
 import { copyAllForPeers } from './peer-signature.ts';
@@ -174,8 +174,7 @@ function reportHeights({ epochs, store }: ApiDependencies, emit: Context['emit']
 function createCalls(opened: ApiDependencies, credentials: OwnCredentials) {
   // Without the rules for REST clients: Broadcast has applied its own.
   const port = new ChannelApi(opened);
-  const queue = new OrderQueue(port);
-  const order = (list: Uint8Array) => queue.order(list);
+  const order = createOrderQueue(port);
   const carriers = () => opened.epochs.channel.carriers;
   return {
     order: toOrderCall(order),

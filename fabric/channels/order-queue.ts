@@ -7,8 +7,8 @@ import { strict as assert } from 'node:assert';
 import type { ChannelPort, ItemResult } from '../../api/port.ts';
 import { waitFor } from '../../base/waits.ts';
 import { encodeList, splitList } from '../../ledger/envelope.ts';
-import type { OrderResult } from './channel.ts';
 import { orderResult } from './order-result.ts';
+import type { OrderList } from './pending-orders.ts';
 
 /** After this time an envelope is refused. A Gateway gives up after 30 s. */
 const waitMsMax = 10_000;
@@ -17,54 +17,46 @@ const retryMs = 20;
 
 type Pool = Pick<ChannelPort, 'submit' | 'isPoolFull' | 'onHeight'>;
 
-export class OrderQueue {
-  readonly #channel: Pool;
-  readonly #waitMsMax: number;
+export function createOrderQueue(channel: Pool, waitMs = waitMsMax): OrderList {
   /** Resolves when the last list that waits has its results. */
-  #last: Promise<unknown> | undefined;
+  let last: Promise<unknown> | undefined;
 
-  constructor(channel: Pool, waitMs = waitMsMax) {
-    this.#channel = channel;
-    this.#waitMsMax = waitMs;
-  }
-
-  /** One result for each envelope of the list; undefined if it was accepted. */
-  async order(list: Uint8Array): Promise<(OrderResult | undefined)[]> {
-    const deadline = performance.now() + this.#waitMsMax;
-    // A list does not overtake those that wait.
-    const items = this.#last === undefined ? await this.#submit(list) : undefined;
-    if (items !== undefined && !items.some(lacksRoom)) return items.map(orderResult);
-    const waiting = Promise.resolve(this.#last).then(() => this.#retry(list, items, deadline));
-    this.#last = waiting;
-    const results = await waiting;
-    if (this.#last === waiting) this.#last = undefined;
-    return results.map(orderResult);
-  }
-
-  async #submit(list: Uint8Array): Promise<ItemResult[]> {
-    const response = await this.#channel.submit(list, { wait: 'admitted', timeoutMs: waitMsMax });
+  async function submit(list: Uint8Array): Promise<ItemResult[]> {
+    const response = await channel.submit(list, { wait: 'admitted', timeoutMs: waitMsMax });
     assert(response !== undefined, 'the main thread encodes lists');
     return Array.from({ length: response.count }, (_, index) => response.item(index));
   }
 
   /** Submits the envelopes again for which there was no room. `tried`: the results so far. */
-  async #retry(
+  async function retry(
     list: Uint8Array,
     tried: ItemResult[] | undefined,
     deadline: number,
   ): Promise<ItemResult[]> {
-    const items = tried ?? (await this.#submit(list));
+    const items = tried ?? (await submit(list));
     const envelopes = splitList(list) ?? [];
     let rows = [...items.keys()].filter((row) => lacksRoom(items[row]));
     while (rows.length > 0 && performance.now() < deadline) {
-      await waitFor((onBlock) => this.#channel.onHeight(onBlock), retryMs);
-      if (this.#channel.isPoolFull) continue;
-      const next = await this.#submit(encodeList(rows.map((row) => envelopes[row] as Uint8Array)));
+      await waitFor((onBlock) => channel.onHeight(onBlock), retryMs);
+      if (channel.isPoolFull) continue;
+      const next = await submit(encodeList(rows.map((row) => envelopes[row] as Uint8Array)));
       for (const [index, row] of rows.entries()) items[row] = next[index] as ItemResult;
       rows = rows.filter((row) => lacksRoom(items[row]));
     }
     return items;
   }
+
+  return async (list) => {
+    const deadline = performance.now() + waitMs;
+    // A list does not overtake those that wait.
+    const items = last === undefined ? await submit(list) : undefined;
+    if (items !== undefined && !items.some(lacksRoom)) return items.map(orderResult);
+    const waiting = Promise.resolve(last).then(() => retry(list, items, deadline));
+    last = waiting;
+    const results = await waiting;
+    if (last === waiting) last = undefined;
+    return results.map(orderResult);
+  };
 }
 
 function lacksRoom(item: ItemResult | undefined): boolean {

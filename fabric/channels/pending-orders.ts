@@ -79,7 +79,7 @@ export class PendingOrders {
     const submissions = this.#waiting;
     if (submissions.length === 0) return;
     this.#waiting = [];
-    const list = this.#envelopes.take(allocateList);
+    const list = this.#envelopes.take();
     this.#send(new Uint8Array(list.buffer), list.length).then(
       ([results, buffer]) => {
         releaseBuffer(buffer);
@@ -131,8 +131,8 @@ export class EnvelopeList {
   }
 
   /** Returns the list in a buffer of its own, and begins the next one. */
-  take(allocate = (bytes: number): Uint8Array => new Uint8Array(bytes)): Uint8Array {
-    const list = allocate(this.#length);
+  take(): Uint8Array {
+    const list = allocateList(this.#length);
     list.set(this.#buffer.subarray(0, this.#length));
     this.#length = 0;
     if (this.#buffer.length > keptBytesMax) this.#buffer = new Uint8Array(0);

@@ -4,7 +4,6 @@
  */
 import type { CounterJson } from '../../api/formats/json-types.ts';
 import { toHex } from '../../base/text.ts';
-import type { CounterEntry } from '../../ledger/counters.ts';
 import type { FaultModel } from '../../ledger/fault-model.ts';
 import { counterStatus, hasCounter } from '../../orderer/api-adapter/counter-status.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
@@ -47,9 +46,7 @@ export const createRestartSteps = ({ epochs, store }: Dependencies) => ({
   reportVotedBlocks: () => epochs.restart.keeper.report(),
   checkVotedBlocks: (blocks: readonly Uint8Array[], signs: boolean) =>
     signs ? epochs.restart.keeper.sign(blocks) : epochs.restart.keeper.check(blocks),
-  /** Signs this restart block; a new one if it is empty, which lists `counters` in the fault model `hybrid`. */
-  signRestart: (block: Uint8Array, counters?: readonly CounterEntry[], signs = true) =>
-    signRestart(epochs, block, counters, signs),
+  signRestart: signRestart.bind(undefined, epochs),
   /** Appends certified blocks: those that only peers or journals have kept, or the restart block. */
   async appendBlocks(blocks: readonly Uint8Array[]) {
     return (await epochs.restart.append(blocks)) ?? describe({ epochs, store });

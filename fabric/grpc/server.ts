@@ -8,7 +8,7 @@ import { createTlsAcceptor } from '../../api/http/tls-handshakes.ts';
 import { ByteBudget } from '../../base/limits/byte-budget.ts';
 import { createConnectionLimit } from '../../base/limits/connection-limit.ts';
 import { channelRootsOf, serverCredentials } from '../tls/server-credentials.ts';
-import { AtomicBroadcast } from './atomic-broadcast.ts';
+import { type AtomicBroadcast, createAtomicBroadcast } from './atomic-broadcast.ts';
 import { serveHealthCheck, serveHealthWatch } from './health.ts';
 import type { Call } from './http2/call.ts';
 import { CallLimit } from './http2/call-limit.ts';
@@ -38,10 +38,18 @@ export class GrpcServer {
   constructor(options: GrpcServerOptions) {
     const { registrar, settings, metrics, getTls, log, now = Date.now } = options;
     const limits = { ...defaultLimits, ...options.limits };
-    this.#atomicBroadcast = new AtomicBroadcast({ ...options, limits });
+    this.#atomicBroadcast = createAtomicBroadcast({ ...options, limits });
+    const { serveBroadcast, serveDeliver } = this.#atomicBroadcast;
+    const { firstMessageMs, firstEnvelopeMs } = limits;
+    const method = countedMethods(metrics);
     const dependencies: ConnectionDependencies = {
       limits: { ...limits, ...settings },
-      methods: createMethods(countedMethods(metrics), this.#atomicBroadcast, limits),
+      methods: new Map([
+        method('stream', '/orderer.AtomicBroadcast/Broadcast', firstEnvelopeMs, serveBroadcast),
+        method('stream', '/orderer.AtomicBroadcast/Deliver', firstMessageMs, serveDeliver),
+        method('unary', '/grpc.health.v1.Health/Check', firstMessageMs, serveHealthCheck),
+        method('stream', '/grpc.health.v1.Health/Watch', firstMessageMs, serveHealthWatch),
+      ]),
       callLimit: new CallLimit(limits),
       hold: limitHeldBytes(limits, settings.receiveBytesMax),
       onFault: ({ remoteAddress: client }, why) =>
@@ -135,21 +143,4 @@ function limitHeldBytes(
     if (bytes === 0) own.delete(call);
     else own.set(call, bytes);
   };
-}
-
-function createMethods(
-  method: ReturnType<typeof countedMethods>,
-  atomicBroadcast: AtomicBroadcast,
-  { firstMessageMs, firstEnvelopeMs }: GrpcLimits,
-): ConnectionDependencies['methods'] {
-  return new Map([
-    method('stream', '/orderer.AtomicBroadcast/Broadcast', firstEnvelopeMs, (call) =>
-      atomicBroadcast.serveBroadcast(call),
-    ),
-    method('stream', '/orderer.AtomicBroadcast/Deliver', firstMessageMs, (call) =>
-      atomicBroadcast.serveDeliver(call),
-    ),
-    method('unary', '/grpc.health.v1.Health/Check', firstMessageMs, serveHealthCheck),
-    method('stream', '/grpc.health.v1.Health/Watch', firstMessageMs, serveHealthWatch),
-  ]);
 }

@@ -9,21 +9,17 @@ import type { Call } from './http2/call.ts';
 const callBytesMax = 262_144;
 
 export class UnreadBlocks {
+  bytes = 0;
   readonly #bytesMax: number;
   readonly #end: (call: Call) => void;
   /** Unread blocks of each call. The call that read something last is the last. */
   readonly #calls = new Map<Call, Buffer[]>();
   /** Number of calls that have not read a block. */
   readonly #readers = new Map<Buffer, number>();
-  #bytes = 0;
 
   constructor(bytesMax: number, end: (call: Call) => void) {
     this.#bytesMax = bytesMax;
     this.#end = end;
-  }
-
-  get bytes(): number {
-    return this.#bytes;
   }
 
   /** True if the call must wait for its client. */
@@ -38,9 +34,9 @@ export class UnreadBlocks {
     else blocks.push(block);
     const readers = this.#readers.get(block) ?? 0;
     this.#readers.set(block, readers + 1);
-    if (readers === 0) this.#bytes += block.length;
+    if (readers === 0) this.bytes += block.length;
     for (const oldest of this.#calls.keys()) {
-      if (this.#bytes <= this.#bytesMax) return;
+      if (this.bytes <= this.#bytesMax) return;
       this.remove(oldest);
       this.#end(oldest);
     }
@@ -67,7 +63,7 @@ export class UnreadBlocks {
     if (readers > 0) this.#readers.set(block, readers);
     else {
       this.#readers.delete(block);
-      this.#bytes -= block.length;
+      this.bytes -= block.length;
     }
   }
 }

@@ -4,7 +4,7 @@
  */
 import type { LogLevel } from '../../orderer/observability/log.ts';
 
-/** Levels of Fabric, with the least severe ones of this log that they enable. */
+/** Levels of Fabric, with the least severe ones of this log that they enable. In the order of severity. */
 const levelNames = {
   payload: 'debug',
   debug: 'debug',
@@ -20,15 +20,7 @@ const levelNames = {
 } as const;
 type SpecLevel = (typeof levelNames)[keyof typeof levelNames];
 
-const severities: readonly SpecLevel[] = [
-  'debug',
-  'info',
-  'warn',
-  'error',
-  'dpanic',
-  'panic',
-  'fatal',
-];
+const severities = [...new Set(Object.values(levelNames))];
 /** The name of a component. A full stop at the end excludes the components below it. */
 const componentPattern = /^[\w#:-]+(\.[\w#:-]+)*\.?$/;
 const specLengthMax = 10_000;

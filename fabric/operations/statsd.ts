@@ -24,7 +24,7 @@ export function startStatsd(
 ): () => void {
   const { network, address, writeIntervalMs, prefix } = settings;
   const server = `${address.host}:${address.port}`;
-  const reporter = new StatsdReporter(metrics, prefix);
+  const takeReport = createReporter(metrics, prefix);
   const refusalMs = Math.min(refusalMsMax, writeIntervalMs / 2);
   /** Set while a report is under way. */
   let sending: AbortController | undefined;
@@ -41,7 +41,7 @@ export function startStatsd(
     const slowTimer = setTimeout(onFailure, slowMs, 'it does not read');
     const { signal } = sending;
     try {
-      const { lines, confirm } = await reporter.take();
+      const { lines, confirm } = await takeReport();
       await senders[network](address, lines, { refusalMs, signal });
       confirm();
       if (isFailing) log({ level: 'info', message: 'statsd server gets metrics again', server });
@@ -70,29 +70,23 @@ type Report = {
   readonly confirm: () => void;
 };
 
-/** The metrics as lines for a statsd server, with the names and formats of Fabric's orderers. */
-export class StatsdReporter {
-  readonly #metrics: MetricRegistry;
-  readonly #prefix: string;
+/**
+ * Returns the function that takes the metrics as lines for a statsd server, with the names and formats of Fabric's
+ * orderers. `prefix`: of all names, with or without a dot at its end.
+ *
+ * A report has the counts since the last confirmed one, the present gauges, and the times since the last report.
+ * Times are not repeated: a server takes them for times of the moment when they arrive.
+ */
+export function createReporter(metrics: MetricRegistry, prefix: string): () => Promise<Report> {
+  const start = prefix === '' || prefix.endsWith('.') ? prefix : `${prefix}.`;
   /** What the server has of each counter. */
-  readonly #sent = new Map<string, number>();
-
-  /** `prefix`: of all names, with or without a dot at its end. */
-  constructor(metrics: MetricRegistry, prefix: string) {
-    this.#metrics = metrics;
-    this.#prefix = prefix === '' || prefix.endsWith('.') ? prefix : `${prefix}.`;
-    metrics.keepSamples();
-  }
-
-  /**
-   * Counts since the last confirmed report, the present gauges, and the times since the last report.
-   * Times are not repeated: a server takes them for times of the moment when they arrive.
-   */
-  async take(): Promise<Report> {
+  const confirmed = new Map<string, number>();
+  metrics.keepSamples();
+  return async () => {
     const lines: string[] = [];
     const totals = new Map<string, number>();
-    for (const metric of await this.#metrics.read()) {
-      const name = this.#prefix + metric.name.replace(namespace, (it) => it.replaceAll('_', '.'));
+    for (const metric of await metrics.read()) {
+      const name = start + metric.name.replace(namespace, (it) => it.replaceAll('_', '.'));
       const nameWith = (labels: Labels = {}): string =>
         [name, ...Object.values(labels).map((value) => String(value).replace(reserved, '_'))].join(
           '.',
@@ -101,7 +95,7 @@ export class StatsdReporter {
         case 'counter':
           for (const { labels, value } of metric.values) {
             const key = JSON.stringify([metric.name, labels]);
-            const sent = this.#sent.get(key) ?? 0;
+            const sent = confirmed.get(key) ?? 0;
             // The counters of a channel begin at zero when it is opened again.
             const count = value < sent ? value : value - sent;
             totals.set(key, value);
@@ -128,10 +122,10 @@ export class StatsdReporter {
       lines,
       confirm: () => {
         // A channel that has not answered in time keeps its totals.
-        for (const [key, total] of totals) this.#sent.set(key, total);
+        for (const [key, total] of totals) confirmed.set(key, total);
       },
     };
-  }
+  };
 }
 
 /**

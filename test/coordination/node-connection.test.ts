@@ -5,7 +5,10 @@ import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import t from 'tap';
 import { keyNamePrefix } from '../../api/access/client-list.ts';
 import { createRandomIdentity } from '../../client/key-connection.ts';
-import { NodeConnection } from '../../coordination/connection/node-connection.ts';
+import {
+  connectToNode,
+  type NodeConnection,
+} from '../../coordination/connection/node-connection.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { policyOf, startGuardedApi, testClients } from '../api/guarded-api.ts';
 import { Writer } from '../support/fake-port.ts';
@@ -28,7 +31,7 @@ function follow(connection: NodeConnection, from: number) {
 
 t.test('node connection: reads stored blocks, then new ones, and submits', async (t) => {
   const { url, port, app } = await startTestApi(t, {}, { heartbeatIntervalMs: 2 });
-  const connection = new NodeConnection(url, 'main');
+  const connection = connectToNode(url, 'main');
   t.teardown(() => connection.close());
   port.main.extend(writer.envelope('a'));
   const [stopped, ended] = [follow(connection, 1), follow(connection, 2)];
@@ -39,7 +42,7 @@ t.test('node connection: reads stored blocks, then new ones, and submits', async
   const stored = await connection.blocks(1, 10, new AbortController().signal);
   t.ok(Buffer.concat(stopped.blocks).equals(Buffer.concat(stored)));
   stopped.stop();
-  const unknown = follow(new NodeConnection(url, 'other'), 0);
+  const unknown = follow(connectToNode(url, 'other'), 0);
   await until(() => unknown.errors.length > 0);
   t.match(unknown.errors, [{ code: 'no-such-channel' }]);
   await app.close();
@@ -62,9 +65,9 @@ t.test('node connection: is admitted by a token, over TLS, and by a key', async 
   secure.state.policy = policyOf({ ...testClients, gateway });
   const secureUrl = `https://localhost:${secure.tcpPort}`;
   for (const [api, connection] of [
-    [plain, new NodeConnection(plain.url, 'main', { token: 'writer' })],
-    [secure, new NodeConnection(secureUrl, 'main', { ca, token: 'writer' })],
-    [secure, new NodeConnection(secureUrl, 'main', { identity, certified: { ca } })],
+    [plain, connectToNode(plain.url, 'main', () => ({ token: 'writer' }))],
+    [secure, connectToNode(secureUrl, 'main', () => ({ ca, token: 'writer' }))],
+    [secure, connectToNode(secureUrl, 'main', () => ({ identity, certified: { ca } }))],
   ] as const) {
     const { height } = api.port.main;
     const { blocks, errors, stop } = follow(connection, height);
@@ -75,7 +78,7 @@ t.test('node connection: is admitted by a token, over TLS, and by a key', async 
     t.equal((await connection.blocks(0, 5, new AbortController().signal)).length, height + 1);
     connection.close();
   }
-  const stranger = new NodeConnection(plain.url, 'main');
+  const stranger = connectToNode(plain.url, 'main');
   t.teardown(() => stranger.close());
   await t.rejects(stranger.submit(writer.envelope('b')), { code: 'no-credentials' });
 });
@@ -83,7 +86,7 @@ t.test('node connection: is admitted by a token, over TLS, and by a key', async 
 t.test('node connection: a stream has one subscription for all of its blocks', async (t) => {
   const { url, port } = await startTestApi(t);
   const { heightCallbacks } = port.main;
-  const { blocks, stop } = follow(new NodeConnection(url, 'main'), port.main.height);
+  const { blocks, stop } = follow(connectToNode(url, 'main'), port.main.height);
   await until(() => heightCallbacks.size === 1);
   const subscriptions = [...heightCallbacks];
   for (const count of [1, 2, 3]) {
@@ -114,7 +117,7 @@ t.test(
     await once(server.listen(0, '127.0.0.1'), 'listening');
     t.teardown(() => server.close());
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const { blocks, errors } = follow(new NodeConnection(url, 'main'), 0);
+    const { blocks, errors } = follow(connectToNode(url, 'main'), 0);
     await until(() => errors.length > 0);
     t.strictSame(
       blocks,
@@ -129,7 +132,7 @@ t.test('node connection: a flood of heartbeats ends the stream', async (t) => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.teardown(() => server.close());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const { errors } = follow(new NodeConnection(url, 'main'), 0);
+  const { errors } = follow(connectToNode(url, 'main'), 0);
   await until(() => errors.length > 0);
   t.equal(errors.length, 1);
   t.match(errors[0], { name: 'ResponseError', message: /heartbeats/ });
@@ -155,7 +158,7 @@ t.test('node connection: a submission gets any response in any pieces, or fails'
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const outcomeOf = (text: string): Promise<string> => {
     response = text;
-    const submitted = new NodeConnection(url, 'main').submit(Uint8Array.of(1));
+    const submitted = connectToNode(url, 'main').submit(Uint8Array.of(1));
     return submitted.then(
       () => 'admitted',
       ({ message }) => message,

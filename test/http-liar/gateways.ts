@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync } from 'node:fs';
 import { clientMsp, keyFile } from '../../cli/network/home.ts';
 import { CoordinationClient } from '../../coordination/client/client.ts';
-import { NodeConnection } from '../../coordination/connection/node-connection.ts';
+import { connectToNode } from '../../coordination/connection/node-connection.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
@@ -15,7 +15,7 @@ function startGateway(network: LiarNetwork, key: string, urls: readonly string[]
   const signer = loadIdentity(key);
   const creator = serializedIdentity(clientMsp, signer.publicKeyPem);
   const credentials = { crypto: fastestCrypto, genesis: network.genesis, signer, creator };
-  const orderers = urls.map((url) => new NodeConnection(url, 'main'));
+  const orderers = urls.map((url) => connectToNode(url, 'main'));
   const kept = keepGateway(
     network,
     { credentials, connect: () => orderers[0]! },

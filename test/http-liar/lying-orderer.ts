@@ -23,7 +23,7 @@ import { settingsFile } from '../../cli/network/orderer-settings.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { createEnvelope } from '../../client/create-envelope.ts';
 import { RemoteChain } from '../../client/remote-chain.ts';
-import { NodeConnection } from '../../coordination/connection/node-connection.ts';
+import { connectToNode } from '../../coordination/connection/node-connection.ts';
 import { writeOperation } from '../../coordination/state/operations.ts';
 import { opcodes } from '../../coordination/wire/protocol.ts';
 import { parseBlock } from '../../ledger/block.ts';
@@ -51,7 +51,7 @@ const network = openNetwork(networkHome());
 const home = ordererHome(network.home, id);
 const signer = loadIdentity(ordererKeyFile(home));
 const innerPort = await reserveBasePort();
-const inner = new NodeConnection(`http://127.0.0.1:${innerPort}`, network.channel);
+const inner = connectToNode(`http://127.0.0.1:${innerPort}`, network.channel);
 const innerChain = new RemoteChain(inner.url, network.channel);
 
 function lieToOrderers(): void {

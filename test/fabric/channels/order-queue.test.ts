@@ -1,6 +1,6 @@
 import t from 'tap';
 import type { ItemResult } from '../../../api/port.ts';
-import { OrderQueue } from '../../../fabric/channels/order-queue.ts';
+import { createOrderQueue } from '../../../fabric/channels/order-queue.ts';
 import { encodeList, splitList } from '../../../ledger/envelope.ts';
 
 /** A channel with room for two envelopes in each block. Each envelope is one letter; `x` is invalid. */
@@ -40,10 +40,10 @@ const listOf = (letters: string) => encodeList([...letters].map((letter) => Buff
 
 t.test('order queue: envelopes wait for room, and keep their order', async (t) => {
   const pool = createPool();
-  const queue = new OrderQueue(pool);
-  const first = queue.order(listOf('abcxde'));
+  const order = createOrderQueue(pool);
+  const first = order(listOf('abcxde'));
   await new Promise(setImmediate);
-  const second = queue.order(listOf('fg'));
+  const second = order(listOf('fg'));
   const blocks = setInterval(() => pool.certify(), 1);
   t.teardown(() => clearInterval(blocks));
   const accepted = undefined;
@@ -54,8 +54,8 @@ t.test('order queue: envelopes wait for room, and keep their order', async (t) =
 });
 
 t.test('order queue: refuses envelopes that have waited too long', async (t) => {
-  const queue = new OrderQueue(createPool(), 1);
+  const order = createOrderQueue(createPool(), 1);
   const refused = { kind: 'unavailable', why: 'full' };
-  t.strictSame(await queue.order(listOf('abc')), [undefined, undefined, refused]);
-  t.strictSame(await queue.order(listOf('d')), [refused]);
+  t.strictSame(await order(listOf('abc')), [undefined, undefined, refused]);
+  t.strictSame(await order(listOf('d')), [refused]);
 });
