@@ -1,7 +1,7 @@
 /** Defines the commands below `verbatim bench`, and the options that they share with it. */
-import { Command, type CommandUnknownOpts, InvalidArgumentError, Option } from 'commander';
+import { type Command, type CommandUnknownOpts, InvalidArgumentError, Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
-import { exampleHelp, type FlagsOf, integerParser } from '../../cli/terminal/output.ts';
+import { defineCommand, type FlagsOf, integerParser } from '../../cli/terminal/output.ts';
 import type { Timing } from './measure.ts';
 import { runAndPrint, type Text } from './report.ts';
 
@@ -27,10 +27,9 @@ export function declareCommand<const Options extends readonly Option[]>(
   { description, examples, options }: Declaration<Options>,
   run: (flags: Flags<Options>) => Promise<void>,
 ) {
-  const declared = new Command(name)
-    .description(description)
-    .addHelpText('after', exampleHelp(...examples))
-    .action((_, command) => run(optionsOf(command) as Flags<Options>));
+  const declared = defineCommand(name, description, ...examples).action((_, command) =>
+    run(optionsOf(command) as Flags<Options>),
+  );
   for (const option of options) declared.addOption(option);
   return declared;
 }

@@ -12,7 +12,6 @@ import { reportingRejection } from '../client/saved-files.ts';
 import { openSigner, signingCommand } from '../consortium/signer.ts';
 import {
   defineCommand,
-  exampleHelp,
   integerParser,
   parseWholeNumber,
   printData,
@@ -39,10 +38,12 @@ export const getAnchor = defineCommand(
     printRestarts(config, console.error);
   });
 
-export const getPass = signingCommand('pass')
-  .description("print a file with which an application reads from all members' orderers")
+export const getPass = signingCommand(
+  'pass',
+  "print a file with which an application reads from all members' orderers",
+  'verbatim get pass > shop.pass',
+)
   .option('--days <n>', 'days until it expires', integerParser(1, 365), 90)
-  .addHelpText('after', exampleHelp('verbatim get pass > shop.pass'))
   .action(async (flags) => {
     const { config } = await confirmChain(ordererUrls(), { genesis: readTrustedGenesis() });
     const { printPass } = await import('../consortium/own-change.ts');

@@ -14,8 +14,8 @@ import { withLock } from '../machine/processes.ts';
 import { formatCard, readPublicKeyFile } from '../network/card-file.ts';
 import { serverHome } from '../network/home.ts';
 import {
+  type CommandTexts,
   defineCommand,
-  exampleHelp,
   integerParser,
   parseCounterOption,
 } from '../terminal/output.ts';
@@ -99,8 +99,8 @@ const join = defineCommand(
     ),
   );
 
-const changingCommand = (name: string) =>
-  signingCommand(name).option(
+const changingCommand = (...texts: CommandTexts) =>
+  signingCommand(...texts).option(
     '--propose',
     'for a key that is offline: only print the proposal, for `approve` and then `join`',
   );
@@ -121,29 +121,25 @@ function changeOwnPart(flags: OwnChange & SignerFlags & JoinFlags & { readonly p
   });
 }
 
-const rekey = changingCommand('rekey')
-  .description("give this member's orderer a new key")
-  .addHelpText(
-    'after',
-    exampleHelp('verbatim consortium rekey', 'verbatim consortium rekey --propose > p'),
-  )
-  .action((flags) => changeOwnPart({ ...flags, hasNewKey: true }));
+const rekey = changingCommand(
+  'rekey',
+  "give this member's orderer a new key",
+  'verbatim consortium rekey',
+  'verbatim consortium rekey --propose > p',
+).action((flags) => changeOwnPart({ ...flags, hasNewKey: true }));
 
-const move = changingCommand('move')
-  .description("give a member's orderer other addresses, or replace it by one on this machine")
+const move = changingCommand(
+  'move',
+  "give a member's orderer other addresses, or replace it by one on this machine",
+  'verbatim consortium move --host b2.example',
+  'verbatim consortium move beta --host f.example --anchor main.anchor --service',
+)
   .argument('[member]', 'name of the member, on a new machine')
   .requiredOption(...hostOption)
   .option(...apiPortOption)
   .option(...transportPortOption)
   .addOption(anchorOption())
   .option(...serviceOption)
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim consortium move --host b2.example',
-      'verbatim consortium move beta --host f.example --anchor main.anchor --service',
-    ),
-  )
   .action((name, flags) => changeOwnPart({ ...flags, name }));
 
 const stop = defineCommand(

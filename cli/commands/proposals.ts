@@ -18,7 +18,7 @@ import { signingCommand } from '../consortium/signer.ts';
 import { readCard, readPublicKeyFile } from '../network/card-file.ts';
 import { channelUrls } from '../network/home.ts';
 import { acceptLossOption, collectOrderers } from '../restart/risks.ts';
-import { defineCommand, exampleHelp, integerParser } from '../terminal/output.ts';
+import { defineCommand, integerParser } from '../terminal/output.ts';
 import { parseSettings, withFittingBatches } from './settings.ts';
 import { mspOption, readFingerprint, readPublicKey } from './writers.ts';
 
@@ -240,20 +240,17 @@ const restart = defineCommand(
   .option('--yes', 'go on without asking')
   .action((files, flags) => runRestart(readProposal(files), files[0]!, flags));
 
-const approve = signingCommand('approve')
-  .description('say what a proposal changes, ask, and sign it; needs no network')
+const approve = signingCommand(
+  'approve',
+  'say what a proposal changes, ask, and sign it; needs no network',
+  'verbatim consortium approve p',
+  'verbatim consortium approve p --anchor main.anchor',
+)
   .argument('<files...>', 'copies of the proposal; the first one gets all approvals')
   .addOption(anchorOption())
   .option('--card <file>', "your own card, if the proposal has one (default: this machine's)")
   .addOption(withoutOption())
   .option('--yes', 'sign without asking')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim consortium approve p',
-      'verbatim consortium approve p --anchor main.anchor',
-    ),
-  )
   .action(async (files, flags) => {
     const proposal = readProposal(files);
     await (proposal.kind === 'restart' ? approveRestart : approveChange)(

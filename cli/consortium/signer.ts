@@ -2,7 +2,6 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { Command } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { fromBase64, fromHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -12,6 +11,7 @@ import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readPublicKeyFile } from '../network/card-file.ts';
 import { keyFile, networkHome } from '../network/home.ts';
 import { errorCode } from '../terminal/file-errors.ts';
+import { type CommandTexts, defineCommand } from '../terminal/output.ts';
 
 export type MemberSigner = {
   readonly publicKeyPem: string;
@@ -23,8 +23,8 @@ export type SignerFlags = {
   readonly signer?: string | undefined;
 };
 
-export function signingCommand(name: string) {
-  return new Command(name)
+export function signingCommand(...texts: CommandTexts) {
+  return defineCommand(...texts)
     .option(
       '--key <file>',
       "the member's private key (default: member.pem), or with --signer its public key (default: member.pub)",

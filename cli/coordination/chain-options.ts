@@ -29,7 +29,12 @@ import {
   localSnapshotFolder,
   networkHome,
 } from '../network/home.ts';
-import { type FlagsOf, printRestart } from '../terminal/output.ts';
+import {
+  type CommandTexts,
+  defineCommand,
+  type FlagsOf,
+  printRestart,
+} from '../terminal/output.ts';
 
 export type ChainFlags = FlagsOf<typeof chainCommand>;
 
@@ -51,7 +56,8 @@ export function withVariables<Own extends OptionValues, Added extends OptionValu
   return command as unknown as Command<[], Own & Added>;
 }
 
-export const chainCommand = (name: string) => withVariables(new Command(name), chainFlags());
+export const chainCommand = (...texts: CommandTexts) =>
+  withVariables(defineCommand(...texts), chainFlags());
 
 const chainFlags = () =>
   new Command()

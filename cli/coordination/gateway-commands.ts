@@ -21,7 +21,7 @@ import { jsonLog, type Log } from '../../orderer/observability/log.ts';
 import { setV8Flags } from '../../orderer/runtime/v8-flags.ts';
 import { probe } from '../machine/probe.ts';
 import { explainListen, isLoopbackHost, waitForStopSignal } from '../terminal/listen.ts';
-import { exampleHelp } from '../terminal/output.ts';
+import { defineCommand } from '../terminal/output.ts';
 import { chainCommand, followerOptions, withVariables } from './chain-options.ts';
 import { type GatewayFiles, openGatewayFiles } from './gateway-files.ts';
 import { parseOperationsListen, type StartFlags, startFlags } from './gateway-flags.ts';
@@ -115,16 +115,15 @@ function announce(gateway: Gateway, { host }: Address): void {
   });
 }
 
-export const startCommand = withVariables(chainCommand('start'), startFlags)
-  .description("run a gateway: it serves ZooKeeper's clients, and verifies every block itself")
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim coordination start --listen 127.0.0.1:2182',
-      'VERBATIM_API=host1:8001,host2:8001,host3:8001,host4:8001 verbatim coordination start --genesis genesis.block --key key.pem',
-    ),
-  )
-  .action(start);
+export const startCommand = withVariables(
+  chainCommand(
+    'start',
+    "run a gateway: it serves ZooKeeper's clients, and verifies every block itself",
+    'verbatim coordination start --listen 127.0.0.1:2182',
+    'VERBATIM_API=host1:8001,host2:8001,host3:8001,host4:8001 verbatim coordination start --genesis genesis.block --key key.pem',
+  ),
+  startFlags,
+).action(start);
 
 /** `getView`: undefined while the gateway reads its snapshot. Rejects as `listen` does. */
 async function openOperations(
@@ -151,16 +150,18 @@ async function openOperations(
 }
 
 export const probeCommand = withVariables(
-  new Command('probe'),
+  defineCommand(
+    'probe',
+    'exit with 0 if a gateway on this machine is ready',
+    'verbatim coordination probe --operations-listen 9181',
+  ),
   new Command().requiredOption(
     '--operations-listen <address>',
     'the address that the gateway was started with',
     parseOperationsListen,
   ),
 )
-  .description('exit with 0 if a gateway on this machine is ready')
   .option('--live', 'if it responds, ready or not')
-  .addHelpText('after', exampleHelp('verbatim coordination probe --operations-listen 9181'))
   .action(async ({ operationsListen, live = false }) => {
     const problem = `The gateway does not respond at port ${operationsListen.port}`;
     const { isGood, body } = await probe(operationsListen, { live }, problem);

@@ -13,7 +13,7 @@ import {
   limitNames,
 } from '../../coordination/state/limits.ts';
 import { formatId } from '../../coordination/wire/protocol.ts';
-import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
+import { integerParser, printJson, printTable } from '../terminal/output.ts';
 import { type ChainFlags, chainCommand, followerOptions } from './chain-options.ts';
 
 /** Returns a handler that turns an `OperatorError` into a Failure, whose message begins with `problem`. */
@@ -45,10 +45,12 @@ async function runLimits(flags: LimitsFlags): Promise<void> {
   else printTable(limitNames.map((name) => ({ limit: options[name][0], value: limits[name] })));
 }
 
-const limitsCommand = chainCommand('limits')
-  .description('show the limits of the service, or change them for all gateways at once')
+const limitsCommand = chainCommand(
+  'limits',
+  'show the limits of the service, or change them for all gateways at once',
+  'verbatim coordination limits --request-bytes 8388608',
+)
   .option('--json', 'print JSON')
-  .addHelpText('after', exampleHelp('verbatim coordination limits --request-bytes 8388608'))
   .action(runLimits);
 
 for (const name of limitNames) {
@@ -65,8 +67,11 @@ function parseDigest(text: string): string {
   throw new InvalidArgumentError('It must have 64 hexadecimal digits.');
 }
 
-const snapshotCommand = chainCommand('snapshot')
-  .description("check a snapshot of another gateway, and put it into this gateway's folder")
+const snapshotCommand = chainCommand(
+  'snapshot',
+  "check a snapshot of another gateway, and put it into this gateway's folder",
+  'verbatim coordination snapshot copied.snapshot --snapshots /var/lib/verbatim-gateway',
+)
   .argument('[file]', 'a copy of the newest file in the snapshot folder of a running gateway')
   .option(
     '--digest <hex>',
@@ -82,12 +87,6 @@ const snapshotCommand = chainCommand('snapshot')
       '--empty',
       'if the channel was pruned before it had a tree: begin with an empty one',
     ).conflicts(['digest', 'acceptLoss']),
-  )
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim coordination snapshot copied.snapshot --snapshots /var/lib/verbatim-gateway',
-    ),
   )
   .action(async (source, flags) => {
     if ((source === undefined) !== (flags.empty === true))
@@ -122,19 +121,16 @@ function showProgress(written: number, total: number): void {
     process.stderr.write(written < total ? `\r${written} of ${total} nodes` : '\r\x1b[K');
 }
 
-const importCommand = chainCommand('import')
-  .description('copy the nodes of a stopped ZooKeeper into a service that has none yet')
+const importCommand = chainCommand(
+  'import',
+  'copy the nodes of a stopped ZooKeeper into a service that has none yet',
+  'verbatim coordination import /var/lib/zookeeper --check',
+  'verbatim coordination import /var/lib/zookeeper --logs /var/lib/zookeeper-log',
+)
   .argument('<path>', 'the dataDir of a server, or one of its snapshots')
   .option('--logs <folder>', 'its dataLogDir, if that is another folder')
   .option('--check', 'only check the files and the service, and write no nodes')
   .option('--force', 'also if transactions may be missing, or ACLs have unknown schemes')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim coordination import /var/lib/zookeeper --check',
-      'verbatim coordination import /var/lib/zookeeper --logs /var/lib/zookeeper-log',
-    ),
-  )
   .action(async (path, flags) => {
     const explain = explainAs('failed', 'The import has failed');
     const source = await readZooKeeper(path, flags.logs).catch(explain);

@@ -1,12 +1,12 @@
 /** The options and the session that all client commands of `verbatim coordination` have. */
 import { readFileSync } from 'node:fs';
-import { Command, Option } from 'commander';
+import { Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { escapeControls } from '../../coordination/chain/log.ts';
 import { CoordinationClient } from '../../coordination/client/client.ts';
 import { parseGatewayAddress } from '../../coordination/client/link.ts';
 import { CoordinationError } from '../../coordination/client/types.ts';
-import { exampleHelp, type FlagsOf, integerParser } from '../terminal/output.ts';
+import { defineCommand, type FlagsOf, integerParser } from '../terminal/output.ts';
 
 export type SessionFlags = FlagsOf<typeof clientCommand>;
 
@@ -15,8 +15,7 @@ export function clientCommand(name: string, description: string, example: string
   const server = new Option('--server <addresses>', 'gateways, separated by commas');
   const auth = new Option('--auth <user:password>', 'credentials of the scheme digest');
   const sasl = new Option('--sasl <user:password>', 'authenticate with SASL (DIGEST-MD5)');
-  return new Command(name)
-    .description(description)
+  return defineCommand(name, description, `verbatim coordination ${name} ${example}`.trimEnd())
     .addOption(server.default('127.0.0.1:2181').env('VERBATIM_GATEWAYS'))
     .addOption(auth.env('VERBATIM_GATEWAY_AUTH'))
     .addOption(sasl.env('VERBATIM_GATEWAY_SASL'))
@@ -28,8 +27,7 @@ export function clientCommand(name: string, description: string, example: string
     )
     .option('--tls-ca <file>', 'connect with TLS, and trust this authority')
     .option('--tls-cert <file>', 'the certificate of this client')
-    .option('--tls-key <file>', 'its key')
-    .addHelpText('after', exampleHelp(`verbatim coordination ${name} ${example}`.trimEnd()));
+    .option('--tls-key <file>', 'its key');
 }
 
 function readTls({ tlsCa: ca, tlsCert: cert, tlsKey: key }: SessionFlags) {
