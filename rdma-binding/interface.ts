@@ -24,7 +24,7 @@
 export type ConnectionId = number;
 
 /** One connection, or up to `recipientsMax`. Numbers that name no connection with a link are skipped. */
-export type Recipients = ConnectionId | Int32Array;
+type Recipients = ConnectionId | Int32Array;
 export const recipientsMax = 32;
 
 /** Names a region to the peer that it was granted to: 24 opaque bytes. */

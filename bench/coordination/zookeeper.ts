@@ -15,7 +15,7 @@ import {
 } from '../harness/servers.ts';
 import { startInHome } from '../harness/temporary-home.ts';
 
-export type ZooKeeperOptions = {
+type ZooKeeperOptions = {
   readonly servers: 1 | 3;
   /** More lines of zoo.cfg. */
   readonly settings?: Readonly<Record<string, string>>;

@@ -9,7 +9,7 @@ import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
 import { encodeMessage } from '../harness/grpc-connection.ts';
 import { sum } from '../harness/usage.ts';
 
-export type EnvelopeOptions = {
+type EnvelopeOptions = {
   readonly channel: string;
   /** Size of one envelope in bytes. */
   readonly size: number;

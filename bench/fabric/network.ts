@@ -38,7 +38,7 @@ import type { TemporaryHome } from '../harness/temporary-home.ts';
 const peerPortOffset = 400;
 export const chaincodePortOf = ({ peerPort }: PeerOrganisation): number => peerPort + 3;
 
-export type HostOptions = {
+type HostOptions = {
   /** Default: our orderers. */
   readonly executable?: string | undefined;
   readonly workers?: number | undefined;

@@ -16,7 +16,7 @@ export type Part<Contender, Figures> = {
 };
 
 /** The medians of one contender, and its figures in each round. */
-export type Result<Figures> = Figures & { readonly service: string; readonly rounds: Figures[] };
+type Result<Figures> = Figures & { readonly service: string; readonly rounds: Figures[] };
 
 /**
  * Returns the results by part, and then by contender.
@@ -93,7 +93,7 @@ export type Service<Started = StartedService> = {
   readonly variant?: object;
 };
 
-export type StartedService = {
+type StartedService = {
   readonly pids: readonly number[];
   readonly plans: LoadPlans;
   /** Runs each turn of the service, for a fault that lasts only while there is load. */

@@ -4,7 +4,7 @@ import { formatNumber } from './report.ts';
 type Point = { readonly x: number; readonly y: number; readonly label: string };
 type Curve = { readonly name: string; readonly points: readonly Point[] };
 
-export type Plot = {
+type Plot = {
   readonly title: string;
   /** Lines below the title. */
   readonly notes: readonly string[];

@@ -57,7 +57,7 @@ export function planRequests(
 }
 
 /** `plan` has the values of the current turn. */
-export type Requests<Plan, Request> = {
+type Requests<Plan, Request> = {
   /** Allocates the request that one of the connections sends again and again. */
   create(plan: Plan): Request;
   /** Does the work of `renew` in advance, for this time. */

@@ -21,7 +21,7 @@ const nonceBytes = 24;
 const numberBytes = 6;
 const signatureBytes = 64;
 
-export type EnvelopeOptions = {
+type EnvelopeOptions = {
   readonly channel: string;
   /** msp.SerializedIdentity of the sender. */
   readonly creator: Uint8Array;

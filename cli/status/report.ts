@@ -154,7 +154,7 @@ async function findStoppedChannels(status: NetworkStatus, site: Site): Promise<F
 }
 
 /** Disks that are nearly full, and certificates that expire at orderers whose version has no warning for that. */
-export function findScarcities(states: readonly OrdererStatus[], site: Site, nowMs: number) {
+function findScarcities(states: readonly OrdererStatus[], site: Site, nowMs: number) {
   const reachable = states.filter(isReachable);
   const full = reachable.filter(
     ({ disk }) => disk && Number(disk.freeBytes) < freeShareMin * Number(disk.totalBytes),

@@ -29,7 +29,7 @@ const configTimeoutMs = { unanswered: 2_000, answered: 60_000 };
 const watchedMax = 16;
 const watchedCounts = new WeakMap<Channel, number>();
 
-export type UpdateOptions = FilterOptions & {
+type UpdateOptions = FilterOptions & {
   readonly log?: Log;
   /** By default, a connection to the address is tried. */
   readonly isListening?: IsListening;

@@ -20,7 +20,7 @@ import { signEnvelope } from './own-envelope.ts';
 import { restoreCertificate } from './peer-signature.ts';
 import { encodeSeekRange, type SeekBound } from './seek-info.ts';
 
-export type DeliverClientOptions = {
+type DeliverClientOptions = {
   /** Host and port, as in the endpoints of the channel config. */
   readonly address: string;
   readonly channel: string;

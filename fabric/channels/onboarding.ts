@@ -33,7 +33,7 @@ import { joinFile, journalOwner } from './channel-folder.ts';
 
 const hashesFile = 'join.hashes';
 
-export type OnboardingOptions = CopyContext & {
+type OnboardingOptions = CopyContext & {
   /** The channel's folder. */
   readonly folder: string;
   readonly joinBlock: Uint8Array;

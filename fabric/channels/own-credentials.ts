@@ -14,7 +14,7 @@ import type { OrdererIdentity } from '../settings/local-msp.ts';
 import type { ClientTls } from '../settings/tls-files.ts';
 
 /** An identity in a form that can be sent to a thread. */
-export type SentIdentity = Omit<OrdererIdentity, 'signer'>;
+type SentIdentity = Omit<OrdererIdentity, 'signer'>;
 
 /** What this orderer presents to others. */
 export type Credentials<Identity = SentIdentity> = {

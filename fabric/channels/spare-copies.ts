@@ -30,7 +30,7 @@ type Sender = {
 };
 
 /** Each function copies the envelope before it returns. */
-export type SpareCopiesPort = {
+type SpareCopiesPort = {
   order(envelope: Uint8Array, onResult: OnOrderResult): void;
   /** As `orderUnlessCarried`. */
   orderSpare(envelope: Uint8Array, onResult: OnOrderResult): void;

@@ -26,7 +26,7 @@ import type { DeliverMetrics } from './service-metrics.ts';
 import { signerDetails } from './signer-details.ts';
 import type { UnreadBlocks } from './unread-blocks.ts';
 
-export type DeliverDependencies = ServiceOptions & {
+type DeliverDependencies = ServiceOptions & {
   readonly feeds: BlockFeeds;
   readonly unread: UnreadBlocks;
   readonly metrics: DeliverMetrics;

@@ -2,10 +2,10 @@
 import { describeFailures, passesAll } from '../../api/port.ts';
 import type { Channel } from '../channels/channel.ts';
 
-export type FailedCheck = { readonly component: string; readonly reason: string };
+type FailedCheck = { readonly component: string; readonly reason: string };
 
 /** The sender of a request. The kubelet of Kubernetes names itself in the header `User-Agent`. */
-export type Prober = 'kubelet' | 'other';
+type Prober = 'kubelet' | 'other';
 
 /**
  * Longer than the ten minutes after which Kubernetes forgets the restarts of a container. Otherwise

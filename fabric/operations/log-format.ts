@@ -1,7 +1,7 @@
 /** The format of log lines: `json`, `logfmt`, or a text with the verbs of `FABRIC_LOGGING_FORMAT`. */
 import type { LogLevel } from '../../orderer/observability/log.ts';
 
-export type LogRecord = {
+type LogRecord = {
   readonly time: Date;
   /** Sequence number. */
   readonly id: number;

@@ -5,7 +5,7 @@ import { createLog, type Log } from '../../orderer/observability/log.ts';
 import type { LogFormat } from './log-format.ts';
 import type { LogLevels } from './log-levels.ts';
 
-export type LogOptions = {
+type LogOptions = {
   readonly levels: LogLevels;
   readonly format: LogFormat;
   readonly write: (line: string) => void;

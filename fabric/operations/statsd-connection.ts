@@ -13,14 +13,14 @@ import type { Address } from '../settings/settings-file.ts';
 /** Fits a frame of Ethernet. */
 const datagramBytesMax = 1_432;
 
-export type SendOptions = {
+type SendOptions = {
   /** How long a refusal of the server is awaited. */
   readonly refusalMs: number;
   readonly signal: AbortSignal;
 };
 
 /** Resolves when the lines are on their way and were not refused. Rejects with the cause. */
-export type SendLines = (
+type SendLines = (
   address: Address,
   lines: readonly string[],
   options: SendOptions,

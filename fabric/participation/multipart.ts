@@ -3,7 +3,7 @@
  * error for all faults and no limit on the parts, and `osnadmin` shows the texts of Go's reader, which these repeat.
  */
 
-export type FormPart = {
+type FormPart = {
   readonly name: string;
   /** True if the part has a file name. */
   readonly isFile: boolean;

@@ -28,7 +28,7 @@ import { encodeMessage } from '../protobuf-messages.ts';
 import type { EnvelopeOptions } from './approval.ts';
 import { encodeFirstBlock } from './genesis.ts';
 
-export type Address = { readonly host: string; readonly port: number };
+type Address = { readonly host: string; readonly port: number };
 
 type ChannelOrganisation = {
   /** Name of its group in the config. */

@@ -38,7 +38,7 @@ export type RecordSources = {
 };
 
 /** The chain that the database must have at the end. */
-export type Target = {
+type Target = {
   /** Of the open store. Otherwise the marks tell it. */
   readonly range?: StoredRange;
   /** The blocks below this height are known to be durable. */

@@ -21,7 +21,7 @@ import {
 } from './record-keys.ts';
 import type { Entry } from './segment-entry.ts';
 
-export type DiskChainOptions = RecordSources & {
+type DiskChainOptions = RecordSources & {
   /** Called if the database cannot be rebuilt while the chain is open. */
   readonly onFatal: (error: Error) => void;
 };

@@ -18,7 +18,7 @@ import { migrate } from './migration.ts';
 import { emptyTip, openChain } from './open-chain.ts';
 import { writeGuards } from './version-guards.ts';
 
-export type StoreOptions = {
+type StoreOptions = {
   /** The orderer's folder, which contains the ledger. */
   readonly home: Folder;
   readonly crypto: Crypto;

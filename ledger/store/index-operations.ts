@@ -7,7 +7,7 @@ import { type NativeStorage, nativeStorage } from '../bulk/native.ts';
 import { BloomFilter } from './bloom-filter.ts';
 import { keyHigh, keyLow, lowerWord } from './index-entry.ts';
 
-export type IndexOperations = Pick<
+type IndexOperations = Pick<
   NativeStorage,
   'writeEntries' | 'sortEntries' | 'addToFilter' | 'mergeEntries' | 'searchFilters'
 >;

@@ -24,7 +24,7 @@ const indexBytesMax = 64 << 20;
 /** About a millisecond of checksums. */
 const partsPerTurn = 64;
 
-export type TablePart = { readonly at: number; readonly bytes: number };
+type TablePart = { readonly at: number; readonly bytes: number };
 
 export const isTable = (name: string): boolean => name.endsWith('.ldb');
 

@@ -18,7 +18,7 @@ import { readPruningMarks } from './pruning-marks.ts';
 import { type Entry, encodeEntries, entryLength, markerBytes } from './segment-entry.ts';
 import { hasGuards, writeGuards } from './version-guards.ts';
 
-export type MigrationOptions = BlockFilesOptions & Pick<RecordSources, 'onNote' | 'onProgress'>;
+type MigrationOptions = BlockFilesOptions & Pick<RecordSources, 'onNote' | 'onProgress'>;
 
 const scratchPrefix = 'migration-';
 /** The blocks of one write are in memory together. */

@@ -28,7 +28,7 @@ import { createLookups } from './lookups.ts';
 
 export const emptyTip: SlotValue = { height: 0, hash: new Uint8Array(32) };
 
-export type OpenChainOptions = Omit<ChainStoreDependencies, 'chain' | 'tip' | 'index' | 'notes'> & {
+type OpenChainOptions = Omit<ChainStoreDependencies, 'chain' | 'tip' | 'index' | 'notes'> & {
   /** The orderer's folder, which contains the ledger. */
   readonly home: Folder;
   readonly onProgress?: OnProgress | undefined;

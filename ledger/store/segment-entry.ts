@@ -40,7 +40,7 @@ export type Entry = {
   readonly summary: Uint8Array;
 };
 
-export type EntryHeader = {
+type EntryHeader = {
   readonly number: BlockNumber;
   /** Number of the first block that was written together with this one. */
   readonly writeStart: BlockNumber;

@@ -30,7 +30,7 @@ import { type SigningPort, SummarySigning } from './summary-signing.ts';
 
 type Source = PrunedSource & { close(): void };
 
-export type SummariesDependencies = Pick<
+type SummariesDependencies = Pick<
   Services,
   'crypto' | 'bulk' | 'configs' | 'store' | 'timers' | 'log'
 > & {

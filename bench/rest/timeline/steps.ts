@@ -39,7 +39,7 @@ export type Request = {
   readonly endMicros: number;
 };
 
-export type Steps = Partial<Record<StepName, Event>>;
+type Steps = Partial<Record<StepName, Event>>;
 export type Transaction = Request & Readonly<Record<Role, Steps>>;
 
 /** Requests and events are in the order of their times. */

@@ -14,7 +14,7 @@ export type CallRequest = {
   readonly hasEncoding?: boolean;
 };
 
-export type CheckedRequest =
+type CheckedRequest =
   | CallRequest
   /** It breaks the rules of HTTP/2. Its stream is reset. */
   | { readonly kind: 'malformed' }
