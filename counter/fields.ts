@@ -16,11 +16,6 @@ export function toHex(bytes: Uint8Array): string {
   return String.fromCharCode(...codes);
 }
 
-/** Throws unless the text consists of pairs of lowercase hex digits. */
-export function fromHex(text: string): Uint8Array {
-  return decodeHex(text, new Uint8Array(text.length >> 1));
-}
-
 /** Fills `bytes` and returns them. Throws unless the text has two lowercase hex digits for each. */
 export function decodeHex(text: string, bytes: Uint8Array): Uint8Array {
   const count = 2 * bytes.length;

@@ -3,8 +3,9 @@ import { createPrivateKey } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { fromHex } from '../../base/text.ts';
 import { Counter } from '../../counter/counter.ts';
-import { FieldReader, FieldWriter, fromHex, toHex } from '../../counter/fields.ts';
+import { FieldReader, FieldWriter, toHex } from '../../counter/fields.ts';
 import {
   type CounterCall,
   type CounterEpoch,
@@ -219,7 +220,7 @@ t.test(
     const counter = new Counter(platform, channel, { instance: instance! });
     t.equal(frames.length, 6);
     for (let index = 0; index < frames.length; index += 2) {
-      const { call } = decodeRequest(fromHex(frames[index]!).subarray(4))!;
+      const { call } = decodeRequest(fromHex(frames[index]!)!.subarray(4))!;
       t.equal(toHex(frameOf(encodeAnswer(counter.call(call)))), frames[index + 1], call.kind);
     }
     t.strictSame(

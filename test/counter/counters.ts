@@ -1,7 +1,8 @@
 /** Counters with cheap signatures, which only a test that calls `sign` can make. */
 import { strict as assert } from 'node:assert';
+import { fromHex } from '../../base/text.ts';
 import { Counter, type CounterPlatform } from '../../counter/counter.ts';
-import { fromHex, toHex } from '../../counter/fields.ts';
+import { toHex } from '../../counter/fields.ts';
 import type {
   CounterAnswer,
   CounterEpoch,
@@ -16,7 +17,7 @@ export const channel = 'main';
 export const digestOf = (byte: number): string => toHex(new Uint8Array(32).fill(byte));
 
 export const sign = (key: string, bytes: Uint8Array): string =>
-  toHex(sha256(fromHex(key), bytes)).repeat(2);
+  toHex(sha256(fromHex(key)!, bytes)).repeat(2);
 
 let instancesDrawn = 0;
 

@@ -3,8 +3,10 @@
  * shipped session on a simulated socket. The process can be suspended, crash before or after a write,
  * and lose its state. It never goes back to an earlier state, not even for a Byzantine orderer.
  */
+
+import { fromHex } from '../../base/text.ts';
 import { Counter, type CounterPlatform, type CounterState } from '../../counter/counter.ts';
-import { fromHex, toHex } from '../../counter/fields.ts';
+import { toHex } from '../../counter/fields.ts';
 import {
   type CounterAnswer,
   type CounterCall,
@@ -69,7 +71,7 @@ export class SimulatedCounter {
       },
       verify(key, bytes, signature) {
         work.counterVerifications++;
-        return keys.isSignedBy(ed25519Pem(fromHex(key)), bytes, fromHex(signature));
+        return keys.isSignedBy(ed25519Pem(fromHex(key)!), bytes, fromHex(signature)!);
       },
       drawInstance: () => toHex(random.counters.bytes(instanceBytes)),
     };
@@ -78,7 +80,7 @@ export class SimulatedCounter {
 
   /** What an administrator lists in a config. */
   get entry(): CounterEntry {
-    return { key: fromHex(this.#platform.key), instance: fromHex(this.#durable.instance) };
+    return { key: fromHex(this.#platform.key)!, instance: fromHex(this.#durable.instance)! };
   }
 
   /** Connects a new process of the orderer. The one before it gets no more answers. `wrap` may change the calls. */

@@ -1,7 +1,8 @@
 /** The shipped counter and session of one orderer, in this process, with its state in memory. */
 import { randomBytes } from 'node:crypto';
+import { fromHex } from '../../base/text.ts';
 import { Counter, type CounterPlatform } from '../../counter/counter.ts';
-import { fromHex, toHex } from '../../counter/fields.ts';
+import { toHex } from '../../counter/fields.ts';
 import { type CounterCall, type CounterStatus, identityOf } from '../../counter/interface.ts';
 import { Session } from '../../counter/session.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
@@ -18,7 +19,7 @@ export function createCounter(channel: string): Counter {
     sha256: referenceBulk.sha256,
     sign: (bytes) => toHex(signer.sign(bytes)),
     verify: (key, bytes, signature) =>
-      nodeCrypto.publicKey(ed25519Pem(fromHex(key)))!.verify(bytes, fromHex(signature)),
+      nodeCrypto.publicKey(ed25519Pem(fromHex(key)!))!.verify(bytes, fromHex(signature)!),
     drawInstance: () => toHex(randomBytes(24)),
   };
   return new Counter(platform, channel, { instance: platform.drawInstance() });
@@ -27,7 +28,7 @@ export function createCounter(channel: string): Counter {
 /** What a config lists for this counter. */
 export function entryOf(counter: Counter): CounterEntry {
   const { key, instance } = identityOf(counter.call({ kind: 'identify' }));
-  return { key: fromHex(key), instance: fromHex(instance) };
+  return { key: fromHex(key)!, instance: fromHex(instance)! };
 }
 
 /** The socket of one orderer, at which a counter listens or none. */
