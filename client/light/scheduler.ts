@@ -203,7 +203,7 @@ export class Scheduler<S> {
           start(retry ? retry[0] : untried.shift()!, dueMs);
           continue;
         }
-        const cancel = runtime.after(Math.min(nextMs, endMs, now + timerMsMax) - now, onEvent);
+        const cancel = runtime.after(Math.min(nextMs - now, endMs - now, timerMsMax), onEvent);
         await new Promise<void>((resolve) => (wake = resolve));
         cancel();
       }
