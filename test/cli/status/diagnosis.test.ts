@@ -137,7 +137,9 @@ t.test("diagnosis: a liar's word alone is no reason to act", async (t) => {
 
 t.test('diagnosis: knows each readiness check in the source', async (t) => {
   const checks = sources(['orderer', 'fabric']).flatMap(({ text }) =>
-    [...text.matchAll(/name: '([a-z]+)',\s+pass\b/g)].map(([, name]) => name!),
+    [...text.matchAll(/name: '([a-z]+)',\s+pass\b|failedCheck\(\s*'([a-z]+)'/g)].map(
+      ([, name, failed]) => (name ?? failed)!,
+    ),
   );
   t.ok(new Set(checks).size >= 15);
   t.strictSame(
