@@ -38,7 +38,8 @@ async function startWriter(t: Test, isEarlier = false) {
 }
 
 t.test('pruning: the newest snapshot stays within the blocks that orderers keep', async (t) => {
-  const { chain, snapshots, snapshotFolder, logged, write } = await startWriter(t);
+  // Blocks that the gateway adds by itself could start a snapshot while this test removes the folder.
+  const { chain, snapshots, snapshotFolder, logged, write } = await startWriter(t, true);
   await write(30);
   t.ok(snapshots.newest!.height > chain.blocks.length - 16);
   await rm(snapshotFolder, { recursive: true });
