@@ -5,10 +5,10 @@
 #
 # The parts before and after the lanes have the machine to themselves. Emulated orderers that lack CPU time drop each
 # other for silence, and the budget counts more system calls under load.
-first_parts=(check test)
+first_parts=(check verbs test)
 main_lane=(promises files engines)
 side_lane=(package node20 history native liars search simulations enumeration coverage mutants)
-last_parts=(extremes verbs budget)
+last_parts=(extremes budget)
 
 usual_parts=(check test promises history search)
 
