@@ -19,8 +19,14 @@ async function start(t: Test, options: RdmaOptions, otherPeers: number) {
   await addPeers(otherPeers);
   /** Of each connection so far. */
   const halvings: number[] = [];
+  // Only the initiator can dial. On a slow machine the responder would dial too, and handshakes that cross can leave one
+  // end with a further connection, in which the frames of this test are lost.
+  const peers = options.peers.map((peer, id) =>
+    id < options.self ? { ...peer, address: '' } : peer,
+  );
   const transport = rdmaTransport({
     ...options,
+    peers,
     claimMemory: () => claim(1),
     log: (message, _peer, { ringHalvings = 0 }: { ringHalvings?: number } = {}) => {
       if (message === 'connected') halvings.push(ringHalvings);
