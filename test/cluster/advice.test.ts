@@ -59,16 +59,19 @@ t.test('advice: a disk is nearly full', { skip: skipReason() }, async (t) => {
   const holder = spawn('unshare', ['--mount', 'sh', '-c', script, folder]);
   await once(holder.stdout, 'data');
   const inside = ['nsenter', `--mount=/proc/${holder.pid}/ns/mnt`];
-  const run = (...args: string[]) => verbatim(args, environment, '', inside);
+  const run = (...args: string[]) => verbatim(args, environment, 'data', inside);
   t.teardown(() => run('network', 'down').then(() => holder.stdin.end()));
   t.match(await run('network', 'up', '--orderers', '1'), { code: 0 });
-  const shrink = `mount -o remount,size=$(($(du -sk "$0" | cut -f1) * 103 / 100))k "$0"`;
+  // About 15 MB stay free. With less than one file of the journal, no advice can keep the orderer running.
+  const shrink = `fallocate -l 400M "$0/filler" && mount -o remount,size=$(($(du -sk "$0" | cut -f1) * 103 / 100))k "$0"`;
   await once(spawn(inside[0]!, [inside[1]!, 'sh', '-c', shrink, folder]), 'exit');
 
   const limit = filled(await advised(() => run('status'), 'network limit'), {
     '<gigabytes>': '0.1',
   });
   t.match(await run(...limit), { code: 0, stdout: 'at most 0.1 GB' });
+  // The journal begins a smaller file after the new config.
+  for (const _ of [1, 2]) t.match(await run('submit'), { code: 0 });
 });
 
 t.test("advice: Fabric's operator loses a process, a disk, and journals", async (t) => {
