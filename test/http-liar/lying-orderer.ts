@@ -38,6 +38,7 @@ import type { Recipient, Transport } from '../../orderer/transport/transport.ts'
 import { createBody, jute } from '../coordination/raw-client.ts';
 import { reserveBasePort } from '../networks/ports.ts';
 import { certifiedBlock } from '../support/certified-block.ts';
+import { until } from '../support/until.ts';
 import {
   type Answer,
   forward,
@@ -112,8 +113,10 @@ const lies: readonly Lie[] = [
 let lieCount = 0;
 
 async function* lieToGateway(question: Question): AsyncGenerator<Uint8Array> {
-  const [description, makeBlock] = lies[lieCount++ % lies.length]!;
-  const block = await makeBlock(Number(question.url.searchParams.get('from')));
+  const index = lieCount++ % lies.length;
+  const [description, makeBlock] = lies[index]!;
+  const from = Number(question.url.searchParams.get('from'));
+  const block = from === 1 ? firstBlocks[index] : await makeBlock(from);
   console.log(`Lied to a gateway: ${description}.`);
   if (block !== undefined) yield block;
   await keepSilent(question);
@@ -146,6 +149,9 @@ const orderer = await openOrderer(
     throw error;
   },
 );
+await until(() => innerChain.height(0).then(Boolean, () => false));
+/** A new gateway waits only 300 ms for a block. On a busy machine, making a lie can take longer, so these are made in advance. */
+const firstBlocks = await Promise.all(lies.map(([, makeBlock]) => makeBlock(1)));
 await startLyingServer(apiPort(network, id), respond);
 setInterval(() => actAsGateway().catch(() => {}), 500);
 console.log(
