@@ -1,14 +1,15 @@
 # The parts of CI. `.ci/run` reads this file.
 
 # The two lanes run at the same time. Many tests of real orderers wait for timers, and the side lane uses the cores
-# meanwhile. It ends with the parts that can use all cores.
+# meanwhile.
 #
 # The parts before and after the lanes have the machine to themselves. Emulated orderers that lack CPU time drop each
-# other for silence, and the budget counts more system calls under load.
+# other for silence, and the budget counts more system calls under load. The others keep all cores busy for minutes, so
+# they would gain nothing in a lane, and real orderers beside them would run into their timeouts.
 first_parts=(check verbs test)
 main_lane=(promises files engines)
-side_lane=(package node20 history native liars search simulations enumeration coverage mutants)
-last_parts=(extremes budget)
+side_lane=(package history native liars search)
+last_parts=(node20 simulations enumeration coverage mutants extremes budget)
 
 usual_parts=(check test promises history search)
 
