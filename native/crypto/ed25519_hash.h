@@ -26,21 +26,17 @@ class Hash {
     if (!bytes.empty()) SHA512_Update(context_, bytes.data(), bytes.size());
   }
 
-  /// Long division, byte by byte. No call may follow.
+  /// Long division, 32 bits at a time. No call may follow.
   field25519::Encoded finish() {
     uint8_t digest[64];
     SHA512_Final(digest, context_);
     Half high = 0, low = 0;  // the remainder, which stays below 2L
-    for (int i = 63; i >= 33; i--) {  // 248 bits are less than L
-      high = high << 8 | low >> 120;
-      low = low << 8 | digest[i];
-    }
-    for (int i = 32; i >= 0; i--) {
+    for (int at = 60; at >= 0; at -= 4) {
       // L is 2^252 + orderLow. So the bits that pass 2^252 count as −orderLow each, which is less
-      // than 2^135 in all. L is added, so that the remainder does not become negative.
-      const uint64_t excess = static_cast<uint64_t>(high >> 116);
-      high = (high << 8 | low >> 120) % orderHigh + orderHigh;
-      low = (low << 8 | digest[i]) + orderLow;
+      // than 2^159 in all. L is added, so that the remainder does not become negative.
+      const uint64_t excess = static_cast<uint64_t>(high >> 92);
+      high = (high << 32 | low >> 96) % orderHigh + orderHigh;
+      low = (low << 32 | wordAt(digest + at)) + orderLow;
       high += low < orderLow;
       const Half productLow = excess * orderLow;
       const Half carry = excess * Half{static_cast<uint64_t>(orderLow)} >> 64;
@@ -53,6 +49,7 @@ class Hash {
       low -= orderLow;
     }
     field25519::Encoded factor;
+#pragma GCC unroll 32
     for (int i = 0; i < 32; i++)
       factor[i] = static_cast<uint8_t>((i < 16 ? low : high) >> 8 * (i % 16));
     return factor;

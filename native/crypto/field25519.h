@@ -108,6 +108,7 @@ constexpr Encoded encode(const Number& number) {
     carry >>= limbBits;
   }
   Encoded bytes{};
+#pragma GCC unroll 32
   for (int i = 0; i < 32; i++) {
     const int limb = 8 * i / limbBits, shift = 8 * i % limbBits;
     bytes[i] = static_cast<uint8_t>(limbs[limb] >> shift | limbs[limb + 1] << (limbBits - shift));
