@@ -1,6 +1,7 @@
 // The loops of the ledger's index. `ledger/store/index-operations.ts` specifies them.
 #pragma once
 
+#include <array>
 #include <vector>
 
 #include "../../rdma-binding/native/addon/binding.h"
@@ -13,6 +14,7 @@ using Words = std::span<uint32_t>;
 
 constexpr size_t filterBlockWords = 8;
 constexpr int offsetBits = 23;
+using FilterBlock = std::array<uint32_t, filterBlockWords>;
 
 /// The entry of a transaction in the first block of a run.
 inline uint64_t entryOf(const uint8_t* envelopeId) {
@@ -27,25 +29,14 @@ inline size_t blockOf(uint64_t entry, size_t words) {
   return filterBlockWords * std::min(static_cast<size_t>(block), blocks - 1);
 }
 
-inline uint32_t mix(uint64_t entry) {
+/// The bit that an entry has in each word of its block.
+inline FilterBlock bitsOf(uint64_t entry) {
   const uint32_t low = static_cast<uint32_t>(entry) >> offsetBits;
   const uint32_t key = (static_cast<uint32_t>(entry >> 32) ^ low * 0x2c1b3c6d) * 0x297a2d39;
-  return key ^ key >> 15;
-}
-
-/// The bit that a key has in this word of its block.
-inline uint32_t bitOf(uint32_t key, size_t word) {
-  constexpr uint32_t factors[filterBlockWords] = {0x9e3779b1, 0x7feb352d, 0x846ca68b, 0xc2b2ae35,
-                                                  0x27d4eb2f, 0x165667b1, 0xd3a2646d, 0xfd7046c5};
-  return uint32_t{1} << (key * factors[word] >> 27);
-}
-
-inline bool mayContain(Words filter, uint64_t entry) {
-  const uint32_t* const block = &filter[blockOf(entry, filter.size())];
-  const uint32_t key = mix(entry);
-  uint32_t missing = 0;
-  for (size_t word = 0; word < filterBlockWords; word++) missing |= ~block[word] & bitOf(key, word);
-  return missing == 0;
+  FilterBlock bits = {0x9e3779b1, 0x7feb352d, 0x846ca68b, 0xc2b2ae35,
+                      0x27d4eb2f, 0x165667b1, 0xd3a2646d, 0xfd7046c5};
+  for (uint32_t& word : bits) word = uint32_t{1} << ((key ^ key >> 15) * word >> 27);
+  return bits;
 }
 
 /// Entries of the index, which JavaScript has as pairs of words.
@@ -82,8 +73,8 @@ inline void addToFilter(Call& call, Words filter, Entries entries) {
     const bool isHeaderHash = entry >> offsetBits & 1;
     if (isHeaderHash) continue;
     uint32_t* const block = &filter[blockOf(entry, filter.size())];
-    const uint32_t key = mix(entry);
-    for (size_t word = 0; word < filterBlockWords; word++) block[word] |= bitOf(key, word);
+    const FilterBlock bits = bitsOf(entry);
+    for (size_t word = 0; word < filterBlockWords; word++) block[word] |= bits[word];
   }
 }
 
@@ -119,9 +110,15 @@ inline void searchFilters(Call& call, Bytes envelopeIds, std::span<uint8_t> mayb
     if (requireFilter(call, filter)) filters.push_back(filter);
   }
   if (!call.good()) return;
-  for (const Words filter : filters) {
-    for (size_t row = 0; row < maybe.size(); row++)
-      if (mayContain(filter, entryOf(&envelopeIds[row * envelopeIdBytes]))) maybe[row] = 1;
+  for (size_t row = 0; row < maybe.size(); row++) {
+    const uint64_t entry = entryOf(&envelopeIds[row * envelopeIdBytes]);
+    const FilterBlock bits = bitsOf(entry);
+    for (const Words filter : filters) {
+      const uint32_t* const block = &filter[blockOf(entry, filter.size())];
+      uint32_t missing = 0;
+      for (size_t word = 0; word < filterBlockWords; word++) missing |= ~block[word] & bits[word];
+      if (missing == 0) maybe[row] = 1;
+    }
   }
 }
 
