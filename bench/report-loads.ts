@@ -124,12 +124,8 @@ export async function measureAsFabric(
     return loadRows(fabricLoads[kind], figures);
   });
   const startSeconds = formatNumber(await measureStartSeconds(startedChannels), 2);
-  const notes = [
-    `Started together with ${startedChannels} channels, our four orderers were ready after ${startSeconds} s.`,
-    results.some(({ signedLate }) => signedLate > 0) &&
-      'The load had to sign during a measurement, which lowered its rate. Use a longer `--warmup`.',
-  ];
-  return { header, rows, note: notes.filter(Boolean).join(' ') };
+  const note = `Started together with ${startedChannels} channels, our four orderers were ready after ${startSeconds} s.`;
+  return { header, rows, note };
 }
 
 /** It has one long round in place of several, because each turn of Raft waits for some blocks of 2 s. */

@@ -12,14 +12,7 @@ import { joinParts, loadPart, measureContest, type Target } from '../harness/con
 import { type ChannelHost, measureIdleChannels } from '../harness/idle.ts';
 import { withLoad } from '../harness/load-processes.ts';
 import { type LoadFigures, latencyTitles, loadTitles, type Timing } from '../harness/measure.ts';
-import {
-  compareServices,
-  formatCount,
-  type Line,
-  rowsOf,
-  showProgress,
-  type Text,
-} from '../harness/report.ts';
+import { compareServices, rowsOf, showProgress, type Text } from '../harness/report.ts';
 import { findExecutable, isHealthy, waitUntil } from '../harness/servers.ts';
 import { withHome } from '../harness/temporary-home.ts';
 import { startClock, sum } from '../harness/usage.ts';
@@ -142,15 +135,7 @@ export function describeFabric({ channels, results }: Report): Text {
       restartAllSeconds: '  of all at once, s',
     }),
   ];
-  const lines = results
-    .filter(({ signedLate }) => signedLate > 0)
-    .map(
-      ({ service, signedLate }): Line => [
-        'warning',
-        `The load signed ${formatCount(signedLate)} transactions while ${service} was measured, which lowers its rates. Use a longer --warmup.`,
-      ],
-    );
-  return { lines, table: compareServices(rows, results) };
+  return { table: compareServices(rows, results) };
 }
 
 /**

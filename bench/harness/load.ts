@@ -32,7 +32,7 @@ export class Results {
   transactions = 0;
   /** Rejected transactions, counted once per attempt. */
   rejected = 0;
-  /** Transactions that were not signed in advance, if the driver counts them. */
+  /** Transactions for which the signatures that were made in advance did not suffice. */
   signedLate = 0;
   /** From the time at which a request was due until it was confirmed. */
   latencies = new Histogram();

@@ -1,8 +1,8 @@
 /** Measures a service under load, after a warm-up. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../base/failure.ts';
-import { type LoadPlans, Results } from './load.ts';
-import { type LoadProcesses, withLoad } from './load-processes.ts';
+import { Results } from './load.ts';
+import type { LoadProcesses } from './load-processes.ts';
 import { formatCount, showProgress } from './report.ts';
 import { residentBytes, startClock, startThreadClocks } from './usage.ts';
 
@@ -59,6 +59,12 @@ export async function measureLoad(load: LoadProcesses, options: MeasureOptions) 
     growthBytes: Math.max(...pids.map((pid, index) => residentBytes(pid) - bytesBefore[index]!)),
   };
   await onEnd?.();
+  if (results.signedLate > 0) {
+    showProgress('');
+    console.error(
+      `${name}: the load signed ${formatCount(results.signedLate)} transactions during the measurement, which lowers the rate. Use a longer --warmup.`,
+    );
+  }
   await load.stop();
   return measurement;
 }
@@ -75,10 +81,6 @@ export async function runLoad(
   await load.stop();
   await load.take();
 }
-
-/** As `measureLoad`, with new load processes. */
-export const measurePlans = (plans: LoadPlans, options: MeasureOptions) =>
-  withLoad(plans, (load) => measureLoad(load, options));
 
 /** Collects the results and the largest memory of the processes once a second, and shows progress. */
 async function watch(load: LoadProcesses, seconds: number, phase: string, pids: readonly number[]) {

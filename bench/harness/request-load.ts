@@ -38,6 +38,11 @@ export type Turn = Partial<Pick<LoadOptions, 'perRequest' | 'rate'>> & {
 const processesMax = 2;
 /** Time that requests in flight have to be confirmed when the load stops. */
 const drainTimeoutMs = 10_000;
+/**
+ * A turn may be this many times as fast as the fastest earlier one. That is the warm-up at first, during which V8
+ * compiles and nothing is prepared.
+ */
+const preparedReserve = 3;
 
 const shareOf = (clients: number, index: number, processes: number): number =>
   Math.floor((clients + index) / processes);
@@ -60,8 +65,8 @@ export function planRequests(
 type Requests<Plan, Request> = {
   /** Allocates the request that one of the connections sends again and again. */
   create(plan: Plan): Request;
-  /** Does the work of `renew` in advance, for this time. */
-  prepare?(plan: Plan, seconds: number): void;
+  /** Does the work of `renew` in advance, for this number of transactions. */
+  prepare?(count: number): void;
   /** Gives a request new transactions. */
   renew?(request: Request): void;
   /** Resolves when the request is confirmed, or with undefined if it was given up. */
@@ -82,6 +87,8 @@ export function createRequestLoad<Plan extends Schedule, Request>(
   let isStopping = false;
   let isDrained = true;
   let drained: Promise<void>;
+  let turnSoFar: { readonly startMs: number; transactions: number };
+  let perMsMax = 0;
 
   const sendRequests = async (request: Request, { rate, perRequest }: Plan): Promise<void> => {
     while (!isStopping) {
@@ -102,6 +109,7 @@ export function createRequestLoad<Plan extends Schedule, Request>(
       results.lastAttempts.record(nowMs - attempts.lastSentMs);
       results.rejected += attempts.rejected * perRequest;
       results.transactions += perRequest;
+      turnSoFar.transactions += perRequest;
       requests.onConfirmed?.(request);
     }
   };
@@ -112,11 +120,12 @@ export function createRequestLoad<Plan extends Schedule, Request>(
       const { clients, seconds = 0, ...changes } = (variant ?? {}) as Partial<Turn>;
       const length = clients === undefined ? plan.connections : shareOf(clients, index, processes);
       const turn = { ...plan, ...changes, connections: length };
-      requests.prepare?.(turn, seconds);
+      requests.prepare?.(Math.ceil(preparedReserve * perMsMax * 1000 * seconds));
+      turnSoFar = { startMs: performance.now(), transactions: 0 };
       intervalMs = turn.rate === null ? 0 : (1000 * turn.perRequest * processes) / turn.rate;
       [isStopping, isDrained] = [false, false];
       // The offset keeps several processes from sending at the same time.
-      nextDueMs = performance.now() + (index * intervalMs) / processes;
+      nextDueMs = turnSoFar.startMs + (index * intervalMs) / processes;
       const loops = Array.from({ length }, () => sendRequests(requests.create(turn), turn));
       drained = Promise.all(loops).then(() => {
         isDrained = true;
@@ -124,6 +133,8 @@ export function createRequestLoad<Plan extends Schedule, Request>(
     },
     async stop() {
       isStopping = true;
+      const ms = performance.now() - turnSoFar.startMs;
+      perMsMax = Math.max(perMsMax, turnSoFar.transactions / ms);
       await Promise.race([drained, sleep(drainTimeoutMs, undefined, { ref: false })]);
       return requests.report?.();
     },

@@ -67,7 +67,7 @@ function createBlockWork(files: readonly number[], bytes: number): () => void {
 }
 
 /** CPU µs of one Ed25519 verification with `node:crypto`. */
-export function measureVerification(messageBytes: number): number {
+function measureVerification(messageBytes: number): number {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519');
   const message = randomBytes(messageBytes);
   const signature = sign(null, message, privateKey);

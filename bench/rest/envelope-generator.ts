@@ -50,6 +50,7 @@ export class EnvelopeGenerator {
   #presigned = Buffer.alloc(0);
   #firstPresigned = 0;
   #nextNumber = 0;
+  #signedLate = 0;
 
   /** Throws an Error if `size` is less than the minimum size of an envelope. */
   constructor(options: EnvelopeOptions) {
@@ -107,8 +108,16 @@ export class EnvelopeGenerator {
     this.#firstPresigned = this.#nextNumber;
   }
 
+  /** The envelopes since the last call for which `presign` has made too few signatures. */
+  takeSignedLate(): number {
+    const count = this.#signedLate;
+    this.#signedLate = 0;
+    return count;
+  }
+
   #signEnvelope(list: Buffer, offset: number, signer: Signer): void {
     const start = (this.#nextNumber - this.#firstPresigned) * signatureBytes;
+    if (this.#presigned.length > 0 && start >= this.#presigned.length) this.#signedLate++;
     const signature =
       start < this.#presigned.length
         ? this.#presigned.subarray(start, start + signatureBytes)

@@ -5,11 +5,9 @@ import { signerFromPem } from '../../ledger/crypto/node.ts';
 import { fastestSigner } from '../../ledger/crypto/sodium.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
-import { faultModelOf } from '../../ledger/fault-model.ts';
 import type { Load, LoadPlans, Results } from '../harness/load.ts';
 import { createRequestLoad, planRequests, type Schedule } from '../harness/request-load.ts';
-import { measureVerification } from './baseline.ts';
-import type { Conditions, Run } from './conditions.ts';
+import type { Run } from './conditions.ts';
 import { EnvelopeGenerator, transactionIdsOf } from './envelope-generator.ts';
 import { writerKeysFile } from './network.ts';
 import { createSubmissionSender, prepareSubmission, type Wait } from './submissions.ts';
@@ -19,35 +17,13 @@ type Plan = Schedule & {
   readonly wait: Wait;
   readonly isSigned: boolean;
   readonly isAudited?: true;
-  /** An upper estimate of the signatures per second that all processes need together. */
-  readonly signaturesPerSecond: number;
 };
 
-/**
- * Orderers verify several times as fast as `node:crypto`, by which the number of envelopes is estimated. A
- * load that runs out of them signs during the measurement, and is then the limit.
- */
-const presignedReserve = 6;
-/** No client gets more answers, which limits the envelopes that are signed for few clients. */
-const answersPerSecondMax = 5_000;
-
-/** If signatures are verified, the envelopes for the `seconds` of a Turn are signed in advance. */
 export function planSubmissions(network: Network, run: Run & Pick<Plan, 'isAudited'>): LoadPlans {
-  const isSigned = run.writers === 'listed';
-  const signaturesPerSecond = isSigned
-    ? (run.rate ??
-      presignedReserve * verifiablePerSecond(run, measureVerification(run.envelopeBytes)))
-    : 0;
   const ports = network.orderers.map((id) => apiPort(network, id));
-  const plan = { ...run, network, isSigned, signaturesPerSecond };
+  const plan = { ...run, network, isSigned: run.writers === 'listed' };
   return { ...planRequests(import.meta.url, plan, ports), isOnOneCore: run.oneCore === 'all' };
 }
-
-/** Transactions per second whose signatures all cores could verify, if b + 1 orderers verify each. */
-export const verifiablePerSecond = (
-  { cores, orderers, faultModel }: Conditions,
-  verifyMicros: number,
-): number => (1e6 * cores) / ((faultModelOf(faultModel, orderers).b + 1) * verifyMicros);
 
 /** With `isAudited`, `Load.stop` returns the IDs of the confirmed transactions, by list. */
 export function openLoad(plan: Plan, results: Results): Load {
@@ -56,14 +32,11 @@ export function openLoad(plan: Plan, results: Results): Load {
   const confirmedIds: string[][] = [];
   return createRequestLoad(plan, results, {
     create: ({ perRequest, wait }) => prepareSubmission(envelopes.createList(perRequest), wait),
-    prepare({ connections, perRequest }, seconds) {
-      const perSecond = Math.min(
-        plan.signaturesPerSecond / plan.processes,
-        connections * perRequest * answersPerSecondMax,
-      );
-      envelopes.presign(Math.ceil(perSecond * seconds));
+    prepare: (count) => envelopes.presign(count),
+    renew({ body }) {
+      envelopes.renewList(body);
+      results.signedLate += envelopes.takeSignedLate();
     },
-    renew: ({ body }) => envelopes.renewList(body),
     send: (request) => sender.sendUntilConfirmed(request),
     onConfirmed: ({ body }) => plan.isAudited && confirmedIds.push(transactionIdsOf(body)),
     report: () => confirmedIds,

@@ -1,6 +1,7 @@
 /** `verbatim bench --overload`: more load than the orderers can order, and the time before and after. */
 import type { Network } from '../../cli/network/home.ts';
-import { type Measurement, measurePlans, type Timing } from '../harness/measure.ts';
+import { withLoad } from '../harness/load-processes.ts';
+import { type Measurement, measureLoad, type Timing } from '../harness/measure.ts';
 import { formatCount, type Text } from '../harness/report.ts';
 import { describeRun, type Run } from './conditions.ts';
 import { planSubmissions } from './load.ts';
@@ -16,7 +17,7 @@ export async function measureOverload(network: Network, run: Run, timing: Timing
   const pids = ordererPids(network);
   const measure = (name: string, factor: number, warmupSeconds: number, seconds: number) => {
     const plans = planSubmissions(network, { ...run, connections: factor * run.connections });
-    return measurePlans(plans, { name, pids, warmupSeconds, seconds });
+    return withLoad(plans, (load) => measureLoad(load, { name, pids, warmupSeconds, seconds }));
   };
   const highestView = async () =>
     Math.max(...(await fetchClusters(network)).map(({ view }) => Number(view)));

@@ -3,14 +3,16 @@
 import { Failure } from '../../base/failure.ts';
 import type { Network } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
+import { leadInSecondsOf } from '../harness/contest.ts';
 import type { Histogram } from '../harness/histogram.ts';
-import { type Measurement, measurePlans, type Timing } from '../harness/measure.ts';
+import { withLoad } from '../harness/load-processes.ts';
+import { type Measurement, measureLoad, runLoad, type Timing } from '../harness/measure.ts';
 import { formatCount, type Line, showProgress, type Text } from '../harness/report.ts';
-import type { Turn } from '../harness/request-load.ts';
 import { startClock } from '../harness/usage.ts';
 import { type HardwareBaseline, measureBaseline } from './baseline.ts';
 import { describeRun, type Run } from './conditions.ts';
-import { planSubmissions, verifiablePerSecond } from './load.ts';
+import { planSubmissions } from './load.ts';
 import { clientOf, counterPids, ordererPids, serverPids } from './network.ts';
 import { type CpuProfile, startProfile } from './profile/profiler.ts';
 
@@ -45,12 +47,14 @@ export async function measureThroughput(
       readProfile = endProfile?.();
     };
   };
-  const variant: Turn = {
-    clients: run.connections,
-    seconds: timing.warmupSeconds + timing.seconds,
-  };
-  const options = { ...timing, name: 'verbatim', pids: serverPids(network), variant, onStart };
-  const measurement = await measurePlans(planSubmissions(network, run), options);
+  const measurement = await withLoad(planSubmissions(network, run), async (load) => {
+    await runLoad(load, {}, timing.warmupSeconds, 'verbatim: warming up');
+    const { seconds } = timing;
+    const warmupSeconds = leadInSecondsOf(seconds);
+    const variant = { seconds: warmupSeconds + seconds };
+    const pids = serverPids(network);
+    return measureLoad(load, { name: 'verbatim', pids, variant, warmupSeconds, seconds, onStart });
+  });
   showProgress('Counting the ordered transactions …');
   const ordered = await countOrdered(network, fromHeight, toHeight);
   if (isProfiled) await supervise(network).stop();
@@ -95,6 +99,8 @@ export function createThroughputReport(
   const corrected =
     run.rate === null ? latencies.correctedForOmission(latencies.percentile(0.5)) : latencies;
   const stages = [...(profile?.stages ?? [])].sort(([, a], [, b]) => b - a);
+  const verifiers = faultModelOf(run.faultModel, run.orderers).b + 1;
+  const verifiablePerSecond = (1e6 * run.cores) / (verifiers * baseline.verifyMicros);
   const isSingle = run.connections === 1 && run.perRequest === 1;
   return {
     mode: run.rate !== null ? 'offered' : isSingle ? 'one-in-flight' : 'saturated',
@@ -117,8 +123,7 @@ export function createThroughputReport(
     rssMiB: measurement.residentBytes / 2 ** 20,
     rssBytesPerTransaction: measurement.growthBytes / transactions,
     /** Throughput as a share of what all cores could reach if they only verified signatures. */
-    verificationShare:
-      run.writers === 'anyone' ? null : perSecond / verifiablePerSecond(run, baseline.verifyMicros),
+    verificationShare: run.writers === 'anyone' ? null : perSecond / verifiablePerSecond,
     /** CPU µs per transaction. The time in the kernel is part of the stages, too. */
     profile: profile && {
       stages: Object.fromEntries(stages.map(([stage, micros]) => [stage, micros / transactions])),

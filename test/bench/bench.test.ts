@@ -91,6 +91,8 @@ t.test('load: generates valid, unique envelopes of the requested size', async (t
     envelopes.renewList(list);
     const all = [...first, ...(splitList(list) ?? [])];
     t.equal(all.length, 14);
+    const late = [envelopes.takeSignedLate(), envelopes.takeSignedLate()];
+    t.strictSame(late, ['signer' in options ? 2 : 0, 0]);
     for (const envelope of all) {
       t.equal(envelope.length, 300);
       t.equal(validateEnvelope(envelope, rule), validationCodes.valid);

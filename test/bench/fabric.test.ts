@@ -3,7 +3,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { describeFabric } from '../../bench/fabric/bench.ts';
 import { broadcastOnStreams } from '../../bench/fabric/calls.ts';
 import { Envelopes } from '../../bench/fabric/envelopes.ts';
 import { clientIdentity, createNetwork } from '../../bench/fabric/network.ts';
@@ -102,10 +101,6 @@ t.test('bench --fabric: measures orderers of a temporary network and removes it'
     t.ok(result[kind].perSecond > 0 && result[kind].cpuMicros > 0, kind);
   t.ok(result.single.p50Ms > 0);
   t.type(result.signedLate, 'number');
-  const linesOf = (signedLate: number) =>
-    describeFabric({ ...JSON.parse(stdout), results: [{ ...result, signedLate }] }).lines;
-  t.strictSame(linesOf(0), []);
-  t.match(linesOf(7), [['warning', /\b7\b.*verbatim.*--warmup/]]);
   t.match(result.idleChannel, { cpuPercent: Number, mebibytes: Number, restartSeconds: Number });
   t.strictSame(readdirSync(tempFolder), []);
 });

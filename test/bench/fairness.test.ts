@@ -13,6 +13,7 @@ import { openLoad as openSetData } from '../../bench/coordination/set-data.ts';
 import type { Service } from '../../bench/harness/contest.ts';
 import { Histogram } from '../../bench/harness/histogram.ts';
 import { Results } from '../../bench/harness/load.ts';
+import { measureLoad } from '../../bench/harness/measure.ts';
 import { createRequestLoad } from '../../bench/harness/request-load.ts';
 import type { Run } from '../../bench/rest/conditions.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -102,6 +103,40 @@ t.test(
     t.ok(results.latencies.percentile(0) >= 1);
   },
 );
+
+t.test('request load: prepares for three times the rate of its fastest turn', async (t) => {
+  simulateClock(t);
+  const prepared: number[] = [];
+  let [answerMs, left] = [0, 0];
+  const schedule = { ...run, index: 0, processes: 1, ports: [] };
+  const load = createRequestLoad(schedule, new Results(), {
+    create: () => ({}),
+    prepare: (count) => prepared.push(count),
+    async send() {
+      if (left-- === 0) void load.stop?.();
+      await timers.setTimeout(answerMs);
+      return { rejected: 0, lastSentMs: 0 };
+    },
+  });
+  for (answerMs of [100, 10, 50, 50]) {
+    left = 4;
+    load.start({ clients: 1, perRequest: 100, seconds: 2 });
+    await timers.setImmediate();
+  }
+  t.strictSame(prepared, [0, 6_000, 60_000, 60_000]);
+});
+
+t.test('measurement: warns if the load had too few signatures', async (t) => {
+  simulateClock(t);
+  const warnings = t.capture(console, 'error');
+  for (const signedLate of [0, 7]) {
+    const take = async () => Object.assign(new Results(), { transactions: 9, signedLate });
+    const nothing = async () => [];
+    const load = { pids: [], take, start: nothing, stop: nothing, close: nothing };
+    await measureLoad(load, { name: 'ours', pids: [], warmupSeconds: 0, seconds: 1 });
+  }
+  t.match(warnings.args(), { length: 1, 0: [/^ours: .* signed 7 .*--warmup/] });
+});
 
 t.test('lone writes: each group writes for the whole time', async (t) => {
   simulateClock(t);
