@@ -12,6 +12,7 @@ const handlers = {
     const { openLoad } = (await import(module)) as LoadModule;
     load = await openLoad(plan, results);
   },
+  prepare: (variant: unknown) => load.prepare?.(variant),
   start: (variant: unknown) => load.start(variant),
   async take() {
     await load.settle?.();

@@ -46,7 +46,7 @@ export async function startLoad({ module, plans, isOnOneCore }: LoadPlans) {
   });
   return {
     pids,
-    start: (variant?: unknown) => callAll('start', variant),
+    start: (variant?: unknown) => callAll('prepare', variant).then(() => callAll('start', variant)),
     /** The results of all processes since the last call. */
     async take() {
       const all = new Results();

@@ -17,6 +17,8 @@ export type LoadModule = {
 
 /** It reports an error by throwing, also in a callback. */
 export type Load = {
+  /** No process starts before all have prepared, or it would have the service to itself. */
+  prepare?(variant: unknown): void;
   /** `variant` selects among the loads of a driver that has several. */
   start(variant: unknown): void | Promise<void>;
   /** Delays the taking of results until a moment at which they are exact. */

@@ -25,7 +25,7 @@ export type Schedule = LoadOptions & {
 
 /**
  * The variant with which a load is started. It can be started again after it has stopped. Members other
- * than `clients` and `seconds` replace those of the plan, for this turn.
+ * than `clients` replace those of the plan, for this turn.
  */
 export type Turn = Partial<Pick<LoadOptions, 'perRequest' | 'rate'>> & {
   /** Concurrent requests of all processes together, at most those of the plans. */
@@ -115,12 +115,15 @@ export function createRequestLoad<Plan extends Schedule, Request>(
   };
 
   return {
+    prepare(variant) {
+      const { seconds = 0 } = (variant ?? {}) as Partial<Turn>;
+      requests.prepare?.(Math.ceil(preparedReserve * perMsMax * 1000 * seconds));
+    },
     start(variant) {
       if (!isDrained) throw new Error('requests of the previous measurement are still unconfirmed');
-      const { clients, seconds = 0, ...changes } = (variant ?? {}) as Partial<Turn>;
+      const { clients, ...changes } = (variant ?? {}) as Partial<Turn>;
       const length = clients === undefined ? plan.connections : shareOf(clients, index, processes);
       const turn = { ...plan, ...changes, connections: length };
-      requests.prepare?.(Math.ceil(preparedReserve * perMsMax * 1000 * seconds));
       turnSoFar = { startMs: performance.now(), transactions: 0 };
       intervalMs = turn.rate === null ? 0 : (1000 * turn.perRequest * processes) / turn.rate;
       [isStopping, isDrained] = [false, false];

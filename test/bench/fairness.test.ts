@@ -120,7 +120,8 @@ t.test('request load: prepares for three times the rate of its fastest turn', as
   });
   for (answerMs of [100, 10, 50, 50]) {
     left = 4;
-    load.start({ clients: 1, perRequest: 100, seconds: 2 });
+    load.prepare?.({ seconds: 2 });
+    load.start({ clients: 1, perRequest: 100 });
     await timers.setImmediate();
   }
   t.strictSame(prepared, [0, 6_000, 60_000, 60_000]);
