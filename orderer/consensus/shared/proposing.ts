@@ -1,10 +1,10 @@
 /**
  * When a primary proposes, what it proposes, and what backups require of a proposal (pbft/protocol.md §3.5).
  *
- * A primary waits up to the pace interval for more batches, unless nothing is in flight and few
- * envelopes wait. One sequence costs as much as hundreds of envelopes: if the primary proposed at every
- * opportunity, lists in the default network would get a rate that is 12 % lower. Small proposals wait only
- * for the clients of the last decision, and only for milliseconds (`admission/gathering.ts`).
+ * A primary waits up to the pace interval for more batches, because one sequence costs as much as hundreds of
+ * envelopes: if it proposed at every opportunity, lists in the default network would get a rate that is 12 % lower.
+ * But while nothing is in flight, it waits only for the clients of the last decision (`admission/gathering.ts`).
+ * Otherwise those would get one answer in each interval, however fast the orderers are.
  */
 
 import { clockAheadMsMax } from '../../../ledger/types.ts';
@@ -82,13 +82,6 @@ function proposalTime({ agreedTime, clock, peers, weakQuorum, config }: SharedSt
   return Math.max(agreedTime, clock + nthHighest(offsets, offsets.length - weakQuorum + 1));
 }
 
-/**
- * Maximum size of a proposal that does not wait for more batches. A sequence costs as much as
- * hundreds of envelopes, so larger ones wait until they are full or the pace interval is over. An
- * orderer serves fewer single requests than this in a pace interval, so it does not slow them.
- */
-const smallProposalEnvelopesMax = 999;
-
 /** Call at each decision: its clients are about to be answered, and may submit again. */
 export function awaitReturningClients(state: SharedState, proposal: Proposal): void {
   const { config, view, turnout } = state;
@@ -106,8 +99,7 @@ function nextProposal(state: SharedState, sequence: Sequence): Proposal | undefi
   }
   const isDue = isFull || state.elapsedTicks - state.proposedAt >= config.paceTicks;
   const isIdle = sequence === state.decided + 1;
-  const envelopes = countEnvelopes(references);
-  const isComplete = envelopes >= state.awaitedEnvelopes && envelopes <= smallProposalEnvelopesMax;
+  const isComplete = countEnvelopes(references) >= state.awaitedEnvelopes;
   if (!isDue && !(isIdle && isComplete)) {
     const reason = 'more batches may follow';
     config.trace?.('batches not proposed', { reason, view: state.view, sequence });
@@ -136,7 +128,7 @@ function findObstacle(state: SharedState, sequence: Sequence): string | undefine
 
 /**
  * The proposal for this sequence, if this replica is the primary and one is due: when it is full,
- * when the pace interval is over, or when nothing is in flight and a small proposal is complete.
+ * when the pace interval is over, or when nothing is in flight and the awaited clients are back.
  * After a restart it proposes nothing in the view that the journal names: proposals that it sent
  * there may be missing in the journal.
  */
