@@ -36,7 +36,7 @@ export type Turn = Partial<Pick<LoadOptions, 'perRequest' | 'rate'>> & {
 
 /** One process can saturate the orderers, but two sign envelopes faster before the start. */
 const processesMax = 2;
-/** Time that requests in flight have to be confirmed when the load stops. */
+/** A load that stops waits for its requests until none is confirmed in this time. */
 const drainTimeoutMs = 10_000;
 /**
  * A turn may be this many times as fast as the fastest earlier one. That is the warm-up at first, during which V8
@@ -138,7 +138,10 @@ export function createRequestLoad<Plan extends Schedule, Request>(
       isStopping = true;
       const ms = performance.now() - turnSoFar.startMs;
       perMsMax = Math.max(perMsMax, turnSoFar.transactions / ms);
-      await Promise.race([drained, sleep(drainTimeoutMs, undefined, { ref: false })]);
+      for (let seen = -1; seen < turnSoFar.transactions;) {
+        seen = turnSoFar.transactions;
+        await Promise.race([drained, sleep(drainTimeoutMs, undefined, { ref: false })]);
+      }
       return requests.report?.();
     },
   };

@@ -127,6 +127,29 @@ t.test('request load: prepares for three times the rate of its fastest turn', as
   t.strictSame(prepared, [0, 6_000, 60_000, 60_000]);
 });
 
+t.test('request load: waits for its requests as long as some are confirmed', async (t) => {
+  const [answers, timeouts]: [(() => void)[], (() => void)[]] = [[], []];
+  simulateClock(t);
+  Object.assign(timers, { setTimeout: () => new Promise<void>((end) => timeouts.push(end)) });
+  syncBuiltinESMExports();
+  const load = createRequestLoad({ ...run, index: 0, processes: 1, ports: [] }, new Results(), {
+    create: () => ({}),
+    send: () => new Promise((end) => answers.push(() => end({ rejected: 0, lastSentMs: 0 }))),
+  });
+  load.start({ clients: 3 });
+  let isStopped = false;
+  void load.stop?.().then(() => (isStopped = true));
+  const states: boolean[] = [];
+  for (const answer of [answers[0], answers[1], undefined]) {
+    answer?.();
+    await timers.setImmediate();
+    timeouts.pop()?.();
+    await timers.setImmediate();
+    states.push(isStopped);
+  }
+  t.strictSame(states, [false, false, true]);
+});
+
 t.test('measurement: warns if the load had too few signatures', async (t) => {
   simulateClock(t);
   const warnings = t.capture(console, 'error');
