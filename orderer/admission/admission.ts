@@ -139,25 +139,21 @@ export class Admission {
         for (const { resolve } of submissions) resolve(undefined);
         return;
       }
-      const obstacle = this.#findObstacle(submissions);
-      if (obstacle !== undefined) return this.#rejectAll(submissions, count, obstacle);
+      const check = this.#findObstacle(submissions) ?? checkSignatures(dependencies, list, count);
+      if (typeof check === 'string') return this.#rejectAll(submissions, count, check);
+      if (!(check instanceof Promise)) return this.#admitChecked(submissions, list, count, check);
 
-      const check = checkSignatures(dependencies, list, count);
-      if (check.kind === 'queue-full') return this.#rejectAll(submissions, count, 'pool-full');
-      if (check.kind === 'done')
-        return this.#admitChecked(submissions, list, count, check.verdicts);
-
-      const verdicts = await this.#countAsIncoming(list, check.laterVerdicts);
+      const verdicts = await this.#countAsIncoming(list, check);
       if (this.#hasEnded(dependencies)) continue;
       // Other lists have overwritten the scanned rows meanwhile, and may have filled the pool.
       scanList(dependencies, list);
-      const newObstacle = this.#findObstacle(submissions);
-      if (newObstacle !== undefined) return this.#rejectAll(submissions, count, newObstacle);
+      const obstacle = this.#findObstacle(submissions);
+      if (obstacle !== undefined) return this.#rejectAll(submissions, count, obstacle);
       return this.#admitChecked(submissions, list, count, verdicts);
     }
   }
 
-  /** `list` is the one that was scanned last. `verdicts`: see `SignatureCheck`. */
+  /** `list` is the one that was scanned last. `verdicts`: see `checkSignatures`. */
   #admitChecked(
     submissions: readonly Submission[],
     list: Uint8Array,

@@ -46,33 +46,20 @@ export function scanList(dependencies: AdmissionDependencies, list: Uint8Array):
   return count;
 }
 
-type SignatureCheck =
-  /** For each envelope, 1 if its signature is valid. Undefined if none had to be verified. */
-  | { readonly kind: 'done'; readonly verdicts: Uint8Array | undefined }
-  /** Another thread verifies them. */
-  | { readonly kind: 'under-way'; readonly laterVerdicts: Promise<Uint8Array> }
-  | { readonly kind: 'queue-full' };
-
-/** Verifies the signatures of the list that was scanned last, if the channel lists its writers. */
+/**
+ * Verifies the signatures of the list that was scanned last, if the channel lists its writers. Returns 1 for each envelope
+ * whose signature is valid, as a promise if another thread verifies them. Undefined if none has to be verified, and
+ * `pool-full` if the queue of the verifiers is full.
+ */
 export function checkSignatures(
   { signatureVerifiers, rows }: AdmissionDependencies,
   list: Uint8Array,
   count: number,
-): SignatureCheck {
+): Uint8Array | Promise<Uint8Array> | 'pool-full' | undefined {
+  if (signatureVerifiers === undefined) return undefined;
   // Lists of strangers have no valid row, and so take no room in the queue of the verifiers.
-  if (signatureVerifiers === undefined || !hasValidRow(rows, count))
-    return { kind: 'done', verdicts: undefined };
-  const verdicts = signatureVerifiers.verify('clients', list);
-  if (verdicts === undefined) return { kind: 'queue-full' };
-  return verdicts instanceof Promise
-    ? { kind: 'under-way', laterVerdicts: verdicts }
-    : { kind: 'done', verdicts };
-}
-
-/** True if one of the first `count` rows is valid. */
-function hasValidRow({ code }: Columns, count: number): boolean {
-  for (let row = 0; row < count; row++) if (code[row] === validationCodes.valid) return true;
-  return false;
+  if (!rows.code.subarray(0, count).includes(validationCodes.valid)) return undefined;
+  return signatureVerifiers.verify('clients', list) ?? 'pool-full';
 }
 
 /**

@@ -159,11 +159,9 @@ export class SignatureVerifierPool {
 
   #dispatch(): void {
     while (this.#dispatchedBytes < this.#threadsMax * dispatchedBytesMax) {
-      const [firstQueue, ...others] = [...this.#queues.values()].filter(
-        ({ waiting }) => waiting.length > 0,
-      );
-      if (firstQueue === undefined) return;
-      const queue = others.reduce((a, b) => (b.servedBytes < a.servedBytes ? b : a), firstQueue);
+      const busy = [...this.#queues.values()].filter(({ waiting }) => waiting.length > 0);
+      if (busy.length === 0) return;
+      const queue = busy.reduce((a, b) => (b.servedBytes < a.servedBytes ? b : a));
       const pending = queue.waiting.shift()!;
       this.#virtualTime = queue.servedBytes;
       queue.servedBytes += pending.bytes;
