@@ -21,12 +21,15 @@ namespace bulk {
 
 using addon::Call;
 
-/// `rowsMax`, then each column.
+/// `rowsMax`, then each column. That of the IDs may be empty.
 Columns read(Call& call, addon::As<Columns>) {
   const size_t rowsMax = call.next<uint32_t>();
   const auto column = [&](auto array, size_t width) {
     call.require(array.size() / width >= rowsMax, "a column has fewer than rowsMax rows");
     return array.data();
+  };
+  const auto ids = [&](auto array) {
+    return array.empty() ? nullptr : column(array, envelopeIdBytes);
   };
   using Words = std::span<uint32_t>;
   // Braces: evaluated in this order.
@@ -34,7 +37,7 @@ Columns read(Call& call, addon::As<Columns>) {
           .code = column(call.next<std::span<uint8_t>>(), 1),
           .offset = column(call.next<Words>(), 1),
           .length = column(call.next<Words>(), 1),
-          .envelopeId = column(call.next<std::span<uint8_t>>(), envelopeIdBytes),
+          .envelopeId = ids(call.next<std::span<uint8_t>>()),
           .writer = column(call.next<std::span<int32_t>>(), 1),
           .payloadOffset = column(call.next<Words>(), 1),
           .payloadLength = column(call.next<Words>(), 1),

@@ -15,29 +15,34 @@ import { type EnvelopeRule, validationCodes } from '../envelope-rule.ts';
  */
 export type Columns = Readonly<ReturnType<typeof allocateColumns>>;
 
-/**
- * Allocates columns for at most `rowsMax` envelopes. They share one buffer, whose beginning `allocate` has
- * to return. It need not be cleared.
- */
-export function allocateColumns(rowsMax: number) {
-  const wordsBytes = 7 * 4 * rowsMax;
-  const buffer = new ArrayBuffer(wordsBytes + 32 * rowsMax + rowsMax) as ArrayBufferLike;
-  const words = (column: number) => new Uint32Array(buffer, 4 * rowsMax * column, rowsMax);
+/** Allocates columns for at most `rowsMax` envelopes. Scans into columns without IDs save their hashing. */
+export function allocateColumns(rowsMax: number, hasIds = true) {
+  const words = () => new Uint32Array(rowsMax);
   return {
     rowsMax,
     /** Index of the creator in the rule's writers; −1 if writers are `anyone`, or none matches. */
-    writer: new Int32Array(buffer, 0, rowsMax),
+    writer: new Int32Array(rowsMax),
     /** Position of the envelope, without its length prefix. */
-    offset: words(1),
-    length: words(2),
+    offset: words(),
+    length: words(),
     /** Position of the payload, which the client signed. */
-    payloadOffset: words(3),
-    payloadLength: words(4),
-    signatureOffset: words(5),
-    signatureLength: words(6),
+    payloadOffset: words(),
+    payloadLength: words(),
+    signatureOffset: words(),
+    signatureLength: words(),
     /** The envelope ID, 32 bytes a row: SHA-256(nonce ‖ creator), or SHA-256(envelope) if either is empty. */
-    envelopeId: new Uint8Array(buffer, wordsBytes, 32 * rowsMax),
-    code: new Uint8Array(buffer, wordsBytes + 32 * rowsMax, rowsMax),
+    envelopeId: new Uint8Array(hasIds ? 32 * rowsMax : 0),
+    code: new Uint8Array(rowsMax),
+  };
+}
+
+/** Returns a function that restores the first `count` rows, after other scans have overwritten them. */
+export function saveRows({ rowsMax, ...columns }: Columns, count: number): () => void {
+  const saved = Object.values(columns).map(
+    (column) => [column, column.slice(0, (column.length / rowsMax) * count)] as const,
+  );
+  return () => {
+    for (const [column, copy] of saved) column.set(copy);
   };
 }
 

@@ -109,10 +109,9 @@ function scanner(sha256: Sha256, rule: EnvelopeRule): Scanner {
       into.code[row] = code;
       into.offset[row] = offsetOf(item);
       into.length[row] = item.length;
-      into.envelopeId.set(
-        envelope ? computeEnvelopeId(sha256, item) : new Uint8Array(32),
-        32 * row,
-      );
+      into.envelopeId.fill(0, 32 * row, 32 * row + 32);
+      if (envelope && into.envelopeId.length > 0)
+        into.envelopeId.set(computeEnvelopeId(sha256, item), 32 * row);
       into.writer[row] = envelope ? writerIndex(rule, envelope.payload) : -1;
       into.payloadOffset[row] = offsetOf(envelope?.payload);
       into.payloadLength[row] = envelope?.payload.length ?? 0;

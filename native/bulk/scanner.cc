@@ -57,14 +57,14 @@ void Scanner::fillRow(Bytes all, Bytes bytes, size_t row, const Columns& into) c
   into.offset[row] = static_cast<uint32_t>(bytes.data() - all.data());
   into.length[row] = static_cast<uint32_t>(bytes.size());
   into.writer[row] = writer;
-  uint8_t* const envelopeId = into.envelopeId + envelopeIdBytes * row;
-  if (code == ValidationCode::valid) {
-    writeEnvelopeId(bytes, headers, envelopeId);
-  } else {
-    std::memset(envelopeId, 0, envelopeIdBytes);
-    envelope = {};
-  }
   // The row of an invalid envelope has only code, offset and length.
+  const bool isValid = code == ValidationCode::valid;
+  if (!isValid) envelope = {};
+  if (into.envelopeId) {
+    uint8_t* const envelopeId = into.envelopeId + envelopeIdBytes * row;
+    if (isValid) writeEnvelopeId(bytes, headers, envelopeId);
+    else std::memset(envelopeId, 0, envelopeIdBytes);
+  }
   const auto offset = [&](Bytes part) {
     return part.empty() ? 0 : static_cast<uint32_t>(part.data() - all.data());
   };

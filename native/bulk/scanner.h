@@ -16,7 +16,7 @@ struct Columns {
   uint8_t* code;
   uint32_t* offset;
   uint32_t* length;
-  uint8_t* envelopeId;
+  uint8_t* envelopeId;  // null if no IDs are wanted
   int32_t* writer;
   uint32_t* payloadOffset;
   uint32_t* payloadLength;

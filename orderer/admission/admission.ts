@@ -12,6 +12,7 @@
 
 import type { RejectionCode } from '../../api/formats/json-types.ts';
 import type { SubmitOptions } from '../../api/port.ts';
+import { saveRows } from '../../ledger/bulk/bulk.ts';
 import { countExactItems, countItems, encodeList, splitList } from '../../ledger/envelope.ts';
 import { admitRows, checkSignatures, scanList } from './admit-rows.ts';
 import { Answers } from './answers.ts';
@@ -143,10 +144,11 @@ export class Admission {
       if (typeof check === 'string') return this.#rejectAll(submissions, count, check);
       if (!(check instanceof Promise)) return this.#admitChecked(submissions, list, count, check);
 
+      const restoreRows = saveRows(dependencies.rows, count);
       const verdicts = await this.#countAsIncoming(list, check);
       if (this.#hasEnded(dependencies)) continue;
       // Other lists have overwritten the scanned rows meanwhile, and may have filled the pool.
-      scanList(dependencies, list);
+      restoreRows();
       const obstacle = this.#findObstacle(submissions);
       if (obstacle !== undefined) return this.#rejectAll(submissions, count, obstacle);
       return this.#admitChecked(submissions, list, count, verdicts);

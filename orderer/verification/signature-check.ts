@@ -35,7 +35,7 @@ export class SignatureCheck {
 
   constructor({ rule, rowsMax, isPortable }: VerifierSetup) {
     const native = isPortable ? 'not used' : nativeBulk();
-    this.#rows = allocateColumns(rowsMax);
+    this.#rows = allocateColumns(rowsMax, false);
     this.#scanner = (typeof native === 'string' ? referenceBulk : native).scanner(rule);
     this.#findKey =
       rule.fabricConfig === undefined

@@ -272,6 +272,26 @@ t.test(
   },
 );
 
+t.test('admission: lists that wait for verification together are scanned once', async (t) => {
+  const verdicts = [Uint8Array.of(1, 0, 1), Uint8Array.of(1)];
+  const signatureVerifiers = { verify: async () => verdicts.shift()! };
+  const { admission, dependencies, pool } = createAdmission({ signatureVerifiers });
+  const { scanner } = dependencies;
+  const scans = t.capture(scanner, 'scanList', scanner.scanList);
+  const lists = [[envelope('a'), Uint8Array.of(1), envelope('bb')], [envelope('ccc')]];
+  const [first] = await Promise.all(
+    lists.map((list) => admission.submit(encodeList(list), admitted)),
+  );
+  t.equal(scans().length, 2);
+  t.match(first!.item(1), { code: 'bad-envelope' });
+  const ordered = ['a', 'bb', 'ccc'].map((nonce) => envelope(nonce));
+  t.same(pool.encodeEnvelopes(pool.openBatch), encodeList(ordered));
+  t.same(
+    Buffer.from(pool.unsealedBatch().envelopeIds.subarray(0, 3 * 32)),
+    Buffer.concat(ordered.map((bytes) => computeEnvelopeId(dependencies.sha256, bytes))),
+  );
+});
+
 t.test('admission: a batch knows before it is sealed if its certificate is awaited', async (t) => {
   const { admission, pool } = createAdmission({ batch: 2 });
   const awaited = (pending: PendingBatch) => pending.isCertificateAwaited;

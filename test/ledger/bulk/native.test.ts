@@ -7,7 +7,7 @@ import { Worker } from 'node:worker_threads';
 import t from 'tap';
 import { allocateColumns } from '../../../ledger/bulk/bulk.ts';
 import { createP256Tables } from '../../../native/crypto.ts';
-import { bytes, envelope, native, reference, rule } from './fixtures.ts';
+import { envelope, native, reference, rule } from './fixtures.ts';
 
 t.test('native addon: throws on arguments of the wrong type', async (t) => {
   const scanner = native.scanner(rule);
@@ -21,7 +21,10 @@ t.test('native addon: throws on arguments of the wrong type', async (t) => {
     t.throws(() => native.sha256(value), TypeError);
   }
   t.throws(() => scanner.scanList(envelope({}), { ...into, rowsMax: 2 }), RangeError);
-  t.throws(() => scanner.scanList(envelope({}), { ...into, envelopeId: bytes(1) }), RangeError);
+  t.throws(
+    () => scanner.scanList(envelope({}), { ...into, envelopeId: Uint8Array.of(1) }),
+    RangeError,
+  );
   t.throws(
     () => Object.create(table).size,
     { message: 'Invalid argument' },

@@ -4,6 +4,7 @@
  */
 import t from 'tap';
 import { parseBlock } from '../../../ledger/block.ts';
+import { allocateColumns } from '../../../ledger/bulk/bulk.ts';
 import { encodeEnvelope, encodeList, headerTypes } from '../../../ledger/envelope.ts';
 import { type EnvelopeRule, validationCodes } from '../../../ledger/envelope-rule.ts';
 import { fabricChain, fabricConfigBlocks, fabricGenesis } from '../../support/vectors.ts';
@@ -64,6 +65,16 @@ t.test('scanner: a row has the positions of envelope, payload and signature', as
     [1, 2, -1],
     'an invalid envelope has only its position',
   );
+});
+
+t.test('scanner: columns without IDs get the same rows otherwise', async (t) => {
+  const list = encodeList([bytes(1, 2), envelope({}), envelope({ nonce: empty })]);
+  const { into } = scanWithBoth(t, rule, 3, (scanner, into) => scanner.scanList(list, into));
+  for (const bulk of [reference, native]) {
+    const withoutIds = allocateColumns(3, false);
+    t.equal(bulk.scanner(rule).scanList(list, withoutIds), 3);
+    t.strictSame(withoutIds, { ...into, envelopeId: empty }, bulk.name);
+  }
 });
 
 t.test('scanner: a row has the index of the writer in the list', async (t) => {
