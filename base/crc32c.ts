@@ -1,4 +1,4 @@
-/** CRC-32C (Castagnoli), the checksum in LevelDB's files. `node:zlib` only has CRC-32. */
+/** CRC-32C (Castagnoli), the checksum in LevelDB's files. The `node:zlib` of Node 20 only has CRC-32. */
 
 const table = Uint32Array.from({ length: 256 }, (_, byte) => {
   let sum = byte;
