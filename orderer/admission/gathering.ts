@@ -32,15 +32,26 @@ type AssembledSequence = {
   readonly effective: readonly Reference[];
   /** True if further batches of any orderer wait for a proposal. */
   readonly hasWaitingBatches: boolean;
+  /** The requests that wait for their answer at this orderer. */
+  readonly waiters: number;
   readonly primary: ReplicaId;
 };
 
 /**
- * A wait lasts at most this many times as long as the recent sequences. Before a client returns, its block is certified,
+ * A wait may last this many times as long as the recent sequences. Before a client returns, its block is certified,
  * and the clients before it are answered. A wait that ends earlier splits the clients into small batches, whose cost
  * delays the next clients further.
  */
-const waitSequencesMax = 4;
+const waitSequences = 4;
+/**
+ * Many clients take longer to return than few, so a wait may last one sequence more for each of this many waiters.
+ * Without that, 256 clients in the default network get a rate that is about an eighth lower, unless the machine is so
+ * slow that the setting ends the wait first.
+ *
+ * It holds only if no batch has arrived during the sequence. Otherwise some clients may not wait for their answers. A
+ * longer wait would collect more of their requests, which would prolong the next wait in turn.
+ */
+const waitersPerFurtherSequence = 8;
 /**
  * The share of the newest sequence in the mean duration. One sequence alone says little: an orderer that was busy
  * meanwhile reads the proposal and its votes in the same turn.
@@ -87,9 +98,10 @@ export class Gathering {
   }
 
   /** Begins the waits. Call it when a sequence is assembled and no other one is in flight. */
-  begin({ effective, hasWaitingBatches, primary }: AssembledSequence): void {
+  begin({ effective, hasWaitingBatches, waiters, primary }: AssembledSequence): void {
     const nowMs = this.#timers.nowMs();
-    const waitMs = this.#measureWait(nowMs - (this.#sequenceStartMs ?? nowMs));
+    const further = hasWaitingBatches ? 0 : Math.floor(waiters / waitersPerFurtherSequence);
+    const waitMs = this.#measureWait(nowMs, waitSequences + further);
     const ownCount = countEnvelopes(effective.filter(({ origin }) => origin === this.#self));
     // Clients may choose another orderer for each request, so only the smaller of the last two counts is expected.
     const returningCount = Math.min(ownCount, this.#lastOwnCount, largeBatchEnvelopes);
@@ -115,12 +127,13 @@ export class Gathering {
     }
   }
 
-  /** Adds the duration of a sequence to the mean, and returns how long the waits after it may last. */
-  #measureWait(durationMs: number): number {
+  /** Adds the sequence that ends now to the mean duration, and returns the time of so many, within the setting. */
+  #measureWait(nowMs: number, sequences: number): number {
+    const durationMs = nowMs - (this.#sequenceStartMs ?? nowMs);
     // The upper bound keeps a single pause, such as a view change, from prolonging many waits.
     const sequenceMs = Math.max(sequenceMsMin, Math.min(durationMs, this.#waitMsMax));
     this.#meanSequenceMs += newestWeight * (sequenceMs - this.#meanSequenceMs);
-    return Math.floor(Math.min(waitSequencesMax * this.#meanSequenceMs, this.#waitMsMax));
+    return Math.floor(Math.min(sequences * this.#meanSequenceMs, this.#waitMsMax));
   }
 
   /** Ends the waits if this sequence is new. Call it in each turn with the highest sequence in flight. */

@@ -160,7 +160,7 @@ export class Outcomes {
 
   /** Tells the protocol the result, so that it can propose the next sequence, or end the epoch. */
   #continueOrder(assembled: AssembledSequence, obsolete: readonly Reference[]): void {
-    const { replica, consensus, epochHandover, gathering, payload } = this.#stages;
+    const { admission, replica, consensus, epochHandover, gathering, payload } = this.#stages;
     const { sequence, height, tip, state, effective, stale, isEpochEnd } = assembled;
     if (isEpochEnd) epochHandover.schedule(height - 1);
     replica.input({
@@ -177,6 +177,7 @@ export class Outcomes {
     // Waiting for the clients that have just been answered is of use only if no later sequence is in flight.
     if (consensus.accepted !== sequence) return;
     const hasWaitingBatches = payload.hasUnorderedBatches;
-    gathering.begin({ effective, hasWaitingBatches, primary: consensus.primary });
+    const { waiters } = admission;
+    gathering.begin({ effective, hasWaitingBatches, waiters, primary: consensus.primary });
   }
 }

@@ -3,7 +3,10 @@ import t from 'tap';
 import { Gathering } from '../../orderer/admission/gathering.ts';
 
 /** The orderer 1 after sequences with these numbers of its own envelopes. */
-function afterSequences(counts: readonly number[], { durationMs = 2, primary = 0 } = {}) {
+function afterSequences(
+  counts: readonly number[],
+  { durationMs = 2, primary = 0, waiters = 1, hasWaitingBatches = false } = {},
+) {
   let nowMs = 0;
   const timers = new Map<() => void, number>();
   const after = (ms: number, callback: () => void) => {
@@ -18,7 +21,7 @@ function afterSequences(counts: readonly number[], { durationMs = 2, primary = 0
     const batch = { origin: 1, incarnation: 1, number: index + 1, digest: '', count, bytes: 1 };
     gathering.onSequenceInFlight(index + 1);
     nowMs += durationMs;
-    gathering.begin({ effective: [batch], hasWaitingBatches: false, primary });
+    gathering.begin({ effective: [batch], hasWaitingBatches, waiters, primary });
   }
   const passTime = (ms: number): void => {
     nowMs += ms;
@@ -53,13 +56,24 @@ t.test('gathering: a wait lasts four mean sequences, within its bounds', async (
   t.strictSame(waitsMs(100), [20, 21], 'the setting bounds it');
 });
 
+t.test('gathering: more clients get longer, unless others send meanwhile', async (t) => {
+  function waitMs(waiters: number, hasWaitingBatches = false): number | undefined {
+    const { timers } = afterSequences([400, 400], { durationMs: 1, waiters, hasWaitingBatches });
+    return [...timers.values()][0];
+  }
+  t.equal(waitMs(7), 4, 'however long their lists are');
+  t.equal(waitMs(64), 12);
+  t.equal(waitMs(400), 20, 'the setting bounds it');
+  t.equal(waitMs(64, true), 4);
+});
+
 t.test('gathering: one short or long sequence changes the wait little', async (t) => {
   function waitAfter(lastMs: number): number | undefined {
     const { gathering, timers, passTime } = afterSequences(Array(100).fill(8), { durationMs: 2.1 });
     gathering.onSequenceInFlight(101);
     passTime(lastMs);
     const batch = { origin: 1, incarnation: 1, number: 101, digest: '', count: 8, bytes: 1 };
-    gathering.begin({ effective: [batch], hasWaitingBatches: false, primary: 0 });
+    gathering.begin({ effective: [batch], hasWaitingBatches: false, waiters: 1, primary: 0 });
     return [...timers.values()][0];
   }
   t.equal(waitAfter(0), 7, '4 × (7/8 × 2.1 + 1/8 × 1)');
