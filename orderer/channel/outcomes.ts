@@ -176,8 +176,11 @@ export class Outcomes {
     });
     // Waiting for the clients that have just been answered is of use only if no later sequence is in flight.
     if (consensus.accepted !== sequence) return;
-    const hasWaitingBatches = payload.hasUnorderedBatches;
-    const { waiters } = admission;
-    gathering.begin({ effective, hasWaitingBatches, waiters, primary: consensus.primary });
+    gathering.begin({
+      effective,
+      hasWaitingBatches: payload.hasUnorderedBatches,
+      waiters: admission.waiters,
+      primary: consensus.primary,
+    });
   }
 }
