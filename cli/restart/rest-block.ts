@@ -6,7 +6,7 @@ import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { ChannelRestart } from '../../orderer/restart/operator/channel-restart.ts';
 import type { CommonChain, WaitOptions } from '../../orderer/restart/operator/common-chain.ts';
-import { Contact, thisMachine } from '../../orderer/restart/operator/contact.ts';
+import { Contact, stepTimeoutMs, thisMachine } from '../../orderer/restart/operator/contact.ts';
 import { Surveyor } from '../../orderer/restart/operator/survey.ts';
 import type { SurveyOptions } from '../../orderer/restart/operator/survey-types.ts';
 import { dissentersMax } from '../../orderer/restart/restart-plan.ts';
@@ -38,12 +38,13 @@ export async function openChannelRestart(
   name: string | undefined,
   { lost, acceptedLosses, isDryRun }: Exclusions,
 ): Promise<ChannelRestart> {
-  const [root, signers] = [await findRoot(urls), loadAdministratorKeys(adminKey)];
+  // The retries of clients keep the orderers of a stopped channel busy, so these get as long as for any state.
+  const root = await findRoot(urls, stepTimeoutMs.state);
+  const signers = loadAdministratorKeys(adminKey);
   const contacts = urls.map((url) => new Contact(restLine(url, signers[0]!), thisMachine, signers));
-  const genesis = genesisHashOf(root);
   const record = new SignedRestart(home, name);
   const surveyor = new Surveyor(
-    { ...thisMachine, root, genesis, lost, acceptedLosses, record },
+    { ...thisMachine, root, genesis: genesisHashOf(root), lost, acceptedLosses, record },
     contacts,
   );
   return new ChannelRestart(surveyor, { print: console.error, isDryRun });

@@ -1,4 +1,5 @@
 /** Commands that read the chain, with an orderer that lies. */
+import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,6 +12,7 @@ import { requestFailure } from '../../cli/client/connection.ts';
 import { openClient, openSubmittingClient } from '../../cli/client/readers.ts';
 import { submitInputs } from '../../cli/client/submit-inputs.ts';
 import { requestTimeoutMs } from '../../cli/network/health.ts';
+import { openChannelRestart } from '../../cli/restart/rest-block.ts';
 import { isOrdering } from '../../cli/status/diagnosis.ts';
 import { fetchNetworkStatus } from '../../cli/status/orderer-states.ts';
 import { observe } from '../../cli/status/report.ts';
@@ -184,6 +186,26 @@ t.test('block 0: the one orderer with a fast link does not choose it', async (t)
     });
   }
   t.same((await findRoot(urls)).hash, whole.config.hash);
+});
+
+t.test('block 0: a chain restart waits for busy orderers', async (t) => {
+  const { urls, handlers } = await mockOrderers(t, [whole, whole, whole]);
+  for (const [url, answer] of handlers) {
+    handlers.set(url, async (path, init) => {
+      await sleep(requestTimeoutMs + 100);
+      init.signal?.throwIfAborted();
+      return answer(path, init);
+    });
+  }
+  const home = process.env['VERBATIM_HOME']!;
+  const adminKey = join(home, 'key.pem');
+  const { privateKey } = generateKeyPairSync('ed25519');
+  writeFileSync(adminKey, privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 });
+  writeFileSync(join(home, 'genesis.block'), whole.genesis);
+  const exclusions = { lost: [], acceptedLosses: [], isDryRun: true };
+  const administration = { home, adminKey, urls, local: undefined };
+  const { surveyor } = await openChannelRestart(administration, undefined, exclusions);
+  t.same(surveyor.options.root.hash, whole.config.hash);
 });
 
 /** Submits one line without block 0 and the right to read. Orderer 1 gives the first answer, and the others the second. */
