@@ -155,7 +155,7 @@ export class Admission {
     }
   }
 
-  /** `list` is the one that was scanned last. `verdicts`: see `checkSignatures`. */
+  /** The shared rows must be those of `list`. `verdicts`: see `checkSignatures`. */
   #admitChecked(
     submissions: readonly Submission[],
     list: Uint8Array,
@@ -175,7 +175,7 @@ export class Admission {
     this.#answerEach(submissions, result);
   }
 
-  /** An empty result for the list that was scanned last. */
+  /** An empty result for the list that the shared rows describe. */
   #createResult(submissions: readonly Submission[], count: number): SubmissionResult {
     const isAwaited = submissions.some(({ options }) => options.wait === 'certified');
     const envelopeIds = this.#dependencies.rows.envelopeId.slice(0, 32 * count);

@@ -44,12 +44,12 @@ type AssembledSequence = {
  */
 const waitSequences = 4;
 /**
- * Many clients take longer to return than few, so a wait may last one sequence more for each of this many waiters.
- * Without that, 256 clients in the default network get a rate that is about an eighth lower, unless the machine is so
- * slow that the setting ends the wait first.
+ * Many clients take longer to return than few, so a wait lasts up to one sequence more for each group of this many
+ * requests that wait at this orderer. Without that, 256 clients in the default network get a rate that is about an
+ * eighth lower, unless the machine is so slow that `gatheringMsMax` ends the wait first.
  *
- * It holds only if no batch has arrived during the sequence. Otherwise some clients may not wait for their answers. A
- * longer wait would collect more of their requests, which would prolong the next wait in turn.
+ * The wait grows only if no batch has arrived during the sequence. Otherwise some clients may be sending without
+ * waiting for their answers. A longer wait would collect more of their requests, which would prolong the next wait.
  */
 const waitersPerFurtherSequence = 8;
 /**
@@ -127,7 +127,10 @@ export class Gathering {
     }
   }
 
-  /** Adds the sequence that ends now to the mean duration, and returns the time of so many, within the setting. */
+  /**
+   * Adds the sequence that ends now to the mean duration. Returns how long the waits after it may last: `sequences`
+   * times that mean, and at most `gatheringMsMax`.
+   */
   #measureWait(nowMs: number, sequences: number): number {
     const durationMs = nowMs - (this.#sequenceStartMs ?? nowMs);
     // The upper bound keeps a single pause, such as a view change, from prolonging many waits.
