@@ -44,18 +44,20 @@ import { findListedMembers, findResponders } from './responders.ts';
 /**
  * The root of trust for the channel at these URLs. The block 0 on this machine counts as soon as one orderer has it.
  * If none has, the URLs are those of another network, and enough orderers must agree on its block 0. On a machine
- * without any, it also suffices that all that respond agree. `localMs`: the wait for an answer, if this machine has a block 0.
+ * without any, it also suffices that all that respond agree.
+ *
+ * If this machine has a block 0, each orderer has `localTimeoutMs` to answer.
  */
 export async function findRoot(
   urls: readonly string[],
-  localMs = requestTimeoutMs,
+  localTimeoutMs = requestTimeoutMs,
 ): Promise<VerifiedConfig> {
   const { channel, files, local } = findLocalRoot(urls);
   const localHash = local && genesisHashOf(local);
   const distinct = [...new Set(urls)];
   const needed = witnessesAmong(distinct.length);
   // Without a block 0 on this machine, a liar would choose it if the others are too late.
-  const timeoutMs = local ? localMs : patienceMs;
+  const timeoutMs = local ? localTimeoutMs : patienceMs;
   const findExpected = ({ answers }: Round<string, string>) => {
     const reported = [...answers.values()];
     return local ? reported.find((each) => each === localHash) : findAgreed(reported, needed);

@@ -38,7 +38,8 @@ export async function openChannelRestart(
   name: string | undefined,
   { lost, acceptedLosses, isDryRun }: Exclusions,
 ): Promise<ChannelRestart> {
-  // The retries of clients keep the orderers of a stopped channel busy, so these get as long as for any state.
+  // The retries of clients keep the orderers of a stopped channel busy. So the orderers get as much time for this
+  // request as for the later requests for their state.
   const root = await findRoot(urls, stepTimeoutMs.state);
   const signers = loadAdministratorKeys(adminKey);
   const contacts = urls.map((url) => new Contact(restLine(url, signers[0]!), thisMachine, signers));
