@@ -1,7 +1,8 @@
 /**
  * Every file in the folder of a channel, with its check. A check reads from the disk, and begins the repair of what
  * it finds. It does not wait for that: only a later check that finds nothing shows that the repair has worked.
- * `test/scrub/every-file.test.ts` fails if a real folder has a file that this table lacks.
+ * `steps.ts` checks the blocks. `test/scrub/every-file.test.ts` fails if a real folder has a file that this table lacks,
+ * unless `test/recovery/file-damage.ts` says why nothing depends on its content.
  *
  * Blocks and the summary are fetched. The database, the index, the pruning marks, `genesis.block` and the Merkle tree
  * are rebuilt from the blocks. The journal, `mark/`, `boot` and `tip` are replaced when the channel is opened again.
@@ -97,18 +98,6 @@ export const channelFiles: readonly StoredFiles[] = [
     paths: /^ledger\/merkle\/(head$|tiles-)/,
     check: checkOf(treeFolderName, (channel) => channel.checkTree()),
   },
-];
-
-/** `steps.ts` checks these block by block. */
-export const blockFiles = /^ledger\/blocks\/(segment|copies)-/;
-
-/** Nothing depends on the content of these, so they need no check. */
-export const disposableFiles: readonly RegExp[] = [
-  /^ledger\/(reopening\/|(database|repaired)\/(LOCK|LOG|CHECKING))/,
-  // Files that are being written, and damaged ones that are kept for examination.
-  /\.(new|aside)$|^journal\/(unfinished|aside\/)/,
-  // Torn and stale entries are normal there. A chain restart verifies each one that it uses.
-  /^signatures$/,
 ];
 
 async function checkFormat({ home, format }: CheckedChannel): Finding {

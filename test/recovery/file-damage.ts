@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fillerByte } from '../../orderer/journal/segment-files.ts';
-import { blockFiles, channelFiles, disposableFiles } from '../../orderer/scrub/channel-files.ts';
+import { channelFiles } from '../../orderer/scrub/channel-files.ts';
 
 export type Damage = { readonly name: string; apply(folder: string): void };
 
@@ -14,6 +14,18 @@ export function filesIn(folder: string): string[] {
     .filter((file) => statSync(join(folder, file), { throwIfNoEntry: false })?.isFile())
     .sort();
 }
+
+/** `orderer/scrub/steps.ts` checks these block by block. */
+const blockFiles = /^ledger\/blocks\/(segment|copies)-/;
+
+/** Nothing depends on the content of these, so they need no check. */
+const disposableFiles: readonly RegExp[] = [
+  /^ledger\/(reopening\/|(database|repaired)\/(LOCK|LOG|CHECKING))/,
+  // Files that are being written, and damaged ones that are kept for examination.
+  /\.(new|aside)$|^journal\/(unfinished|aside\/)/,
+  // Torn and stale entries are normal there. A chain restart verifies each one that it uses.
+  /^signatures$/,
+];
 
 export const isChecked = (file: string): boolean =>
   blockFiles.test(file) || channelFiles.some(({ paths }) => paths.test(file));
