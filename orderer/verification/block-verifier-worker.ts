@@ -2,4 +2,4 @@
 import { createBlockWork, transferableBuffers } from './block-work.ts';
 import { serveAsVerifier } from './verifier-thread.ts';
 
-serveAsVerifier(createBlockWork(), (_verified, { run }) => transferableBuffers(run));
+serveAsVerifier(createBlockWork(), ({ run }) => transferableBuffers(run));

@@ -69,10 +69,10 @@ export class VerifierThread<Message, Result> implements Verifier<Message, Result
   }
 }
 
-/** The side of the thread. `buffersOf`: the memory that is moved with a result, instead of being copied. */
+/** The side of the thread. `buffersOf`: the memory of a request that is moved back with its result, instead of being copied. */
 export function serveAsVerifier<Message, Result>(
   work: Work<Message, Result>,
-  buffersOf: (result: Result, request: Message) => ArrayBuffer[],
+  buffersOf?: (request: Message) => ArrayBuffer[],
 ): void {
   assert(parentPort !== null, 'started as a worker thread');
   const port = parentPort;
@@ -80,7 +80,7 @@ export function serveAsVerifier<Message, Result>(
     const steps = work(message);
     let step = steps.next();
     while (!step.done) step = steps.next();
-    if (step.value !== undefined) port.postMessage(step.value, buffersOf(step.value, message));
+    if (step.value !== undefined) port.postMessage(step.value, buffersOf?.(message));
   });
   port.postMessage('started');
 }
