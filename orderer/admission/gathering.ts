@@ -25,7 +25,11 @@ type GatheringPort = {
   onProposalDue(): void;
 };
 
-type GatheringOptions = { readonly self: ReplicaId; readonly gatheringMsMax?: number };
+type GatheringOptions = {
+  readonly self: ReplicaId;
+  readonly n: number;
+  readonly gatheringMsMax?: number;
+};
 
 type AssembledSequence = {
   /** The batches that took effect in it. */
@@ -64,6 +68,7 @@ const proposalExtraMs = 1;
 
 export class Gathering {
   readonly #self: ReplicaId;
+  readonly #n: number;
   readonly #waitMsMax: number;
   readonly #timers: Services['timers'];
   readonly #port: GatheringPort;
@@ -82,6 +87,7 @@ export class Gathering {
 
   constructor(options: GatheringOptions, timers: Services['timers'], port: GatheringPort) {
     this.#self = options.self;
+    this.#n = options.n;
     this.#waitMsMax = options.gatheringMsMax ?? 0;
     this.#timers = timers;
     this.#port = port;
@@ -103,13 +109,17 @@ export class Gathering {
     const further = hasWaitingBatches ? 0 : Math.floor(waiters / waitersPerFurtherSequence);
     const waitMs = this.#measureWait(nowMs, waitSequences + further);
     const ownCount = countEnvelopes(effective.filter(({ origin }) => origin === this.#self));
-    // Clients may choose another orderer for each request, so only the smaller of the last two counts is expected.
-    const returningCount = Math.min(ownCount, this.#lastOwnCount, largeBatchEnvelopes);
+    const count = countEnvelopes(effective);
+    // Clients that stay with one orderer bring it the same count each time. Those that take the orderers in turns bring each
+    // an even share, whatever it had before. The median of the three suits both. With only the smaller of the own counts,
+    // 256 clients that take turns cause twice as many batches, and get a rate that is a tenth lower.
+    const estimates = [ownCount, this.#lastOwnCount, Math.floor(count / this.#n)];
+    const returningCount = Math.min(estimates.sort((a, b) => a - b)[1]!, largeBatchEnvelopes);
     this.#lastOwnCount = ownCount;
     this.#sequenceStartMs = undefined;
     this.end();
 
-    const isSingleClient = countEnvelopes(effective) <= 1 && !hasWaitingBatches;
+    const isSingleClient = count <= 1 && !hasWaitingBatches;
     if (isSingleClient || waitMs === 0) return;
     this.#primaryDeadlineMs = nowMs + waitMs + this.#waitMsMax;
     if (returningCount > 1) {

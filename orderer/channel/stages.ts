@@ -149,7 +149,7 @@ export class Stages {
       },
       dependencies.clock,
     );
-    this.gathering = new Gathering(options, dependencies.timers, {
+    this.gathering = new Gathering({ ...options, n: consenters.length }, dependencies.timers, {
       onBatchDue: port.scheduleTurn,
       onProposalDue: () => this.#onProposalDue(),
     });

@@ -2,10 +2,10 @@
 import t from 'tap';
 import { Gathering } from '../../orderer/admission/gathering.ts';
 
-/** The orderer 1 after sequences with these numbers of its own envelopes. */
+/** The orderer 1 of four after sequences with these numbers of its own envelopes, and `othersCount` of the others. */
 function afterSequences(
   counts: readonly number[],
-  { durationMs = 2, primary = 0, waiters = 1, hasWaitingBatches = false } = {},
+  { durationMs = 2, primary = 0, waiters = 1, hasWaitingBatches = false, othersCount = 0 } = {},
 ) {
   let nowMs = 0;
   const timers = new Map<() => void, number>();
@@ -15,13 +15,14 @@ function afterSequences(
   };
   const due: string[] = [];
   const port = { onBatchDue: () => due.push('batch'), onProposalDue: () => due.push('proposal') };
-  const options = { self: 1, gatheringMsMax: 20 };
+  const options = { self: 1, n: 4, gatheringMsMax: 20 };
   const gathering = new Gathering(options, { nowMs: () => nowMs, after }, port);
   for (const [index, count] of counts.entries()) {
     const batch = { origin: 1, incarnation: 1, number: index + 1, digest: '', count, bytes: 1 };
     gathering.onSequenceInFlight(index + 1);
     nowMs += durationMs;
-    gathering.begin({ effective: [batch], hasWaitingBatches, waiters, primary });
+    const effective = [batch, { ...batch, origin: 2, count: othersCount }];
+    gathering.begin({ effective, hasWaitingBatches, waiters, primary });
   }
   const passTime = (ms: number): void => {
     nowMs += ms;
@@ -29,10 +30,18 @@ function afterSequences(
   return { gathering, timers, due, passTime };
 }
 
-t.test('gathering: the open batch waits for the smaller of the last two groups', async (t) => {
-  const { gathering } = afterSequences([9, 4, 6]);
-  t.ok(gathering.expectsMore(3));
-  t.notOk(gathering.expectsMore(4));
+t.test('gathering: the open batch waits for the clients that are likely to return', async (t) => {
+  function awaitedCount(counts: readonly number[], othersCount: number): number {
+    const { gathering } = afterSequences(counts, { othersCount });
+    let count = 0;
+    while (gathering.expectsMore(count)) count++;
+    return count;
+  }
+  t.equal(awaitedCount([9, 4, 6], 0), 4, 'all at this orderer: the smaller of the last two groups');
+  t.equal(awaitedCount([8, 8], 248), 8, 'a few that stay with it');
+  t.equal(awaitedCount([9, 97], 159), 64, 'clients that take turns: an even share');
+  t.equal(awaitedCount([48, 0], 128), 32, 'even if it had none of them');
+  t.equal(awaitedCount([0, 0], 256), 0, 'but not at an orderer that they do not use');
 });
 
 t.test('gathering: a single client causes no wait', async (t) => {

@@ -1,6 +1,7 @@
 /** Clients that were answered together share the next sequence, and the wait for them is bounded. */
 import { strict as assert } from 'node:assert';
 import t from 'tap';
+import { Metrics } from '../../orderer/observability/metrics.ts';
 import { startWarm } from './lone-transactions.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -12,6 +13,8 @@ type Load = {
   readonly listLength?: number;
   /** The time before a client's request, of which the first is that of round 0. */
   readonly pauseMs?: (client: number, round: number) => number;
+  /** The orderer of a client's request, modulo their number. By default each client stays with one. */
+  readonly ordererOf?: (client: number, round: number) => number;
   /** With the default pace interval of three ticks, instead of one. */
   readonly isTimed?: boolean;
 };
@@ -21,13 +24,13 @@ const staggered = (client: number, round: number): number =>
 
 /** Starts a client that submits `count` times, one after another. Resolves to the latencies. */
 async function runClient(scenario: Scenario, client: number, count: number, load: Load) {
-  const { listLength = 1, pauseMs = staggered } = load;
+  const { listLength = 1, pauseMs = staggered, ordererOf = () => client } = load;
   const { eventQueue } = scenario.cluster;
-  const orderer = scenario.orderers[client % 4]!;
   const pause = (ms: number) => new Promise<void>((resolve) => eventQueue.schedule(ms, resolve));
   const latenciesMs: number[] = [];
   while (latenciesMs.length < count) {
     await pause(pauseMs(client, latenciesMs.length));
+    const orderer = scenario.orderers[ordererOf(client, latenciesMs.length) % 4]!;
     const submittedMs = eventQueue.now;
     if (listLength === 1) await scenario.clients.submitOne(orderer, 'certified');
     else assert(await scenario.clients.submitAndWait(orderer, listLength, 10));
@@ -65,6 +68,19 @@ t.test('gathering: many clients share a sequence, although they take long to ret
   const pauseMs = (client: number, round: number): number => (round < 5 ? 0.1 : client / 20);
   const { blocks } = await runClients(Array(128).fill(rounds), { pauseMs, isTimed: true });
   t.ok(blocks <= 1.5 * rounds, `${blocks} blocks for ${rounds} rounds`);
+});
+
+t.test('gathering: clients that change their orderer still share batches', async (t) => {
+  const rounds = 20;
+  // Each orderer has 4 or 12 of the 32 clients, and the other number in the next round.
+  const ordererOf = (client: number, round: number): number =>
+    round + [0, 1, 1, 1, 2, 3, 3, 3][client % 8]!;
+  const pauseMs = (client: number, round: number): number => (round < 5 ? 0.1 : client / 20);
+  const counted = t.capture(Metrics.prototype, 'count', Metrics.prototype.count);
+  await runClients(Array(32).fill(rounds), { ordererOf, pauseMs, isTimed: true });
+  const batches = counted().filter(({ args }) => args[0] === 'batches').length;
+  // An orderer that expected only the smaller group would seal 28 batches in a round.
+  t.ok(batches <= 20 * rounds, `${batches} batches for ${rounds} rounds`);
 });
 
 t.test('gathering: large lists do not wait for the pace interval', async (t) => {
