@@ -44,35 +44,28 @@ export class SignatureCheck {
   }
 
   /**
-   * For each envelope 1 if it is valid and signed by its creator, else 0. Undefined if there are more
-   * than `rowsMax`, or the bytes cannot be split. `lengths`: those of a batch; a client's list has
-   * none.
+   * Returns for each envelope 1 if it is valid and signed by its creator, else 0. The result is empty if there are more
+   * than `rowsMax`, or the bytes cannot be split. No other call may come between the steps. A caller may give up after
+   * any of them: each updates `request.verdicts`, from which a later call goes on, also in another thread.
    */
-  verify(bytes: Uint8Array, lengths: Uint8Array | undefined): Uint8Array | undefined {
-    const count = this.#scan(bytes, lengths);
-    if (count < 0) return undefined;
-    const validity = new Uint8Array(count);
-    this.#verifyRows(bytes, 0, count, validity);
-    return validity;
-  }
-
-  /** As `verify`, but empty in place of undefined. No other call may come between the steps. */
-  *verifyInSteps(bytes: Uint8Array, lengths: Uint8Array | undefined): Generator<void, Uint8Array> {
-    const validity = new Uint8Array(Math.max(0, this.#scan(bytes, lengths)));
-    for (let from = 0, to = 0; from < validity.length; from = to) {
-      const end = Math.min(validity.length, from + stepMax.rows);
+  *verifyInSteps(request: SignatureRequest): Generator<void, Uint8Array> {
+    const { bytes, lengths, verdicts = [] } = request;
+    const count =
+      lengths === undefined
+        ? this.#scanner.scanList(bytes, this.#rows)
+        : this.#scanner.scanBatch(lengths, bytes, this.#rows);
+    const validity = new Uint8Array(Math.max(0, count));
+    validity.set(verdicts);
+    for (let from = verdicts.length, to = from; from < count; from = to) {
+      const end = Math.min(count, from + stepMax.rows);
       for (let stepBytes = 0; to < end && stepBytes < stepMax.bytes; to++)
         stepBytes += this.#rows.payloadLength[to]!;
-      yield;
       this.#verifyRows(bytes, from, to, validity);
+      if (to === count) break;
+      request.verdicts = validity.subarray(0, to);
+      yield;
     }
     return validity;
-  }
-
-  #scan(bytes: Uint8Array, lengths: Uint8Array | undefined): number {
-    return lengths === undefined
-      ? this.#scanner.scanList(bytes, this.#rows)
-      : this.#scanner.scanBatch(lengths, bytes, this.#rows);
   }
 
   /** Verifies the signatures of these rows together, which takes less time. */
@@ -135,6 +128,8 @@ function findKeyByPolicy(config: FabricConfig): FindKey {
 export type SignatureRequest = {
   readonly lengths: Uint8Array | undefined;
   readonly bytes: Uint8Array;
+  /** Those of the first envelopes, if these are verified already. */
+  verdicts?: Uint8Array;
 };
 
 /** `slot` stands for a channel. Its `setup` holds for the later requests; undefined frees the slot. */
@@ -146,10 +141,8 @@ type SignatureMessage =
 export function createSignatureWork(): Work<SignatureMessage, Uint8Array> {
   const checks = new Map<number, SignatureCheck>();
   return function* (message) {
-    if ('request' in message) {
-      const { bytes, lengths } = message.request;
-      return yield* checks.get(message.slot)!.verifyInSteps(bytes, lengths);
-    }
+    if ('request' in message)
+      return yield* checks.get(message.slot)!.verifyInSteps(message.request);
     if (message.setup === undefined) checks.delete(message.slot);
     else checks.set(message.slot, new SignatureCheck(message.setup));
     return undefined;

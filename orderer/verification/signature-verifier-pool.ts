@@ -1,11 +1,15 @@
 /**
  * Verifies the client signatures of a channel on worker threads, as far as these run (`verifiers.ts`).
  * Requests are queued by source and served by start-time fair queueing (Goyal et al., SIGCOMM 1996),
- * weighted by bytes, so that a source with many requests delays only its own. Results have the order in
- * which the requests were sent to the verifiers, so the lists of a client keep their order.
+ * weighted by bytes, so that a source with many requests delays only its own. The results of a source have
+ * the order of its requests, so the lists of a client keep their order.
  *
- * Under light load, small requests are verified during the call: the way to a worker and back
- * takes longer than a signature.
+ * A request is verified during the call where a worker cannot help:
+ *
+ * - It is small, and the load is light. The way to a worker and back takes longer than a signature.
+ * - The process uses less than one core. Either it needs no more, or other processes have the cores, such as the other
+ *   orderers of a local network. A worker then only adds copies and turns, and lists in the default network
+ *   get a rate that is about 8 % lower.
  */
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import {
@@ -36,9 +40,8 @@ type PendingRequest = {
   /** That at the time of the request. By the next config's rule, a valid batch would prove its origin faulty. */
   readonly setup: VerifierSetup;
   readonly queue: SourceQueue;
-  readonly bytes: number;
   readonly resolve: (validity: Uint8Array) => void;
-  validity: Uint8Array | undefined;
+  validity?: Uint8Array;
 };
 
 type PoolSetup = VerifierSetup & {
@@ -49,15 +52,17 @@ type PoolSetup = VerifierSetup & {
 /** Bytes sent to each worker in advance, so that it does not wait for the thread of the channel. */
 const dispatchedBytesMax = 2 ** 18;
 /**
- * Limits of verification on the calling thread: the size of a request, and the time in each second.
- * That time suffices for a lone client that submits more than a thousand transactions a second.
+ * Limits of a light load: the size of a request, and the time that is spent during calls in each second. That time
+ * suffices for a lone client that submits more than a thousand transactions a second.
  */
-const local = { bytesMax: 32_768, rowsMax: 32, msPerSecondMax: 250 } as const;
+const light = { bytesMax: 32_768, msPerSecondMax: 250 };
+/** A process that uses less than this share of a core gains nothing from a worker. */
+const coreShareMax = 0.75;
 /**
- * The same for requests that arrive together, as the batches of one turn do. Otherwise a Byzantine
- * origin could have the time of a whole second spent at once, which is near the view timeout.
+ * Limits of all verification during the call. A *burst* is the requests that arrive together, as the batches of one turn
+ * do. Without its limit, a Byzantine origin could hold the thread until the view timeout has passed.
  */
-const localMsPerBurstMax = 5;
+const local = { bytesMax: 2 ** 19, rowsMax: 1024, msPerBurstMax: 5 };
 /** The channel fails if this number of verifiers fail with one of its requests. */
 const attemptsMax = 3;
 
@@ -78,9 +83,12 @@ export class SignatureVerifierPool {
   readonly #onFatal: (error: Error) => void;
   readonly #clock: () => number;
   #localCheck: SignatureCheck | undefined;
-  /** Time that the calling thread has spent in this second of the clock. */
-  #localTime = { second: 0, ms: 0 };
-  /** The same since microtasks last ran. */
+  /**
+   * The current second: the clock and the process's CPU time at its start, whether the process used less than one core
+   * before that, and the time that was spent during calls since.
+   */
+  #second = { startMs: 0, cpuMs: 0, fitsOneCore: false, localMs: 0 };
+  /** Time that was spent during calls since microtasks last ran. */
   #localBurstMs = 0;
   readonly #queueBytesMax: number;
   readonly #queues = new Map<RequestSource, SourceQueue>();
@@ -109,22 +117,33 @@ export class SignatureVerifierPool {
     this.#localCheck = undefined;
   }
 
-  /** The result, if the load is light and the request small. */
-  #verifyHere(bytes: Uint8Array, lengths: Uint8Array | undefined): Uint8Array | undefined {
-    if (this.#dispatched.length > 0 || bytes.length > local.bytesMax) return undefined;
-    if (this.#localBurstMs >= localMsPerBurstMax) return undefined;
-    this.#localCheck ??= new SignatureCheck({ ...this.#setup, rowsMax: local.rowsMax });
+  /** The result, if a worker cannot help and the time suffices. Otherwise `request` gets the verdicts so far. */
+  #verifyHere(request: SignatureRequest): Uint8Array | undefined {
     const startMs = this.#clock();
-    const second = Math.floor(startMs / 1000);
-    if (this.#localTime.second !== second) this.#localTime = { second, ms: 0 };
-    if (this.#localTime.ms >= local.msPerSecondMax) return undefined;
-    const validity = this.#localCheck.verify(bytes, lengths);
+    if (startMs >= this.#second.startMs + 1000) this.#beginSecond(startMs);
+    const { fitsOneCore, localMs } = this.#second;
+    const { length } = request.bytes;
+    const isLight =
+      this.#dispatched.length === 0 && length <= light.bytesMax && localMs < light.msPerSecondMax;
+    const leftMs = local.msPerBurstMax - this.#localBurstMs;
+    if (!(isLight || fitsOneCore) || length > local.bytesMax || leftMs <= 0) return undefined;
+    this.#localCheck ??= new SignatureCheck({ ...this.#setup, rowsMax: local.rowsMax });
+    const steps = this.#localCheck.verifyInSteps(request);
+    let step = steps.next();
+    while (!step.done && this.#clock() - startMs < leftMs) step = steps.next();
     const spentMs = this.#clock() - startMs;
-    this.#localTime.ms += spentMs;
+    this.#second.localMs += spentMs;
     // `queueMicrotask` would create an async resource each time.
     if (this.#localBurstMs === 0) void Promise.resolve().then(this.#endBurst);
     this.#localBurstMs += spentMs;
-    return validity;
+    return step.done ? step.value : undefined;
+  }
+
+  #beginSecond(startMs: number): void {
+    const { user, system } = process.cpuUsage();
+    const cpuMs = (user + system) / 1000;
+    const coreShare = (cpuMs - this.#second.cpuMs) / (startMs - this.#second.startMs);
+    this.#second = { startMs, cpuMs, fitsOneCore: coreShare < coreShareMax, localMs: 0 };
   }
 
   readonly #endBurst = (): void => {
@@ -141,18 +160,21 @@ export class SignatureVerifierPool {
     bytes: Uint8Array,
     lengths?: Uint8Array,
   ): Uint8Array | Promise<Uint8Array> | undefined {
-    const validity = this.#verifyHere(bytes, lengths);
-    if (validity !== undefined) return validity;
     const queue = this.#queues.get(source) ?? { waiting: [], bytes: 0, servedBytes: 0 };
+    const request = { bytes, lengths };
+    if (queue.bytes === 0) {
+      const validity = this.#verifyHere(request);
+      // An empty result may only mean that the request has more rows than the local limit.
+      if (validity?.length) return validity;
+      // An idle source gains no priority.
+      queue.servedBytes = Math.max(queue.servedBytes, this.#virtualTime);
+    } else if (queue.bytes + bytes.length > this.#queueBytesMax) return undefined;
     this.#queues.set(source, queue);
-    if (queue.bytes > 0 && queue.bytes + bytes.length > this.#queueBytesMax) return undefined;
-    // An idle source gains no priority.
-    if (queue.bytes === 0) queue.servedBytes = Math.max(queue.servedBytes, this.#virtualTime);
     queue.bytes += bytes.length;
-    const request = { bytes: Uint8Array.from(bytes), lengths: lengths && Uint8Array.from(lengths) };
-    const pending = { request, setup: this.#setup, queue, bytes: bytes.length };
+    request.bytes = Uint8Array.from(bytes);
+    request.lengths &&= Uint8Array.from(request.lengths);
     return new Promise((resolve) => {
-      queue.waiting.push({ ...pending, resolve, validity: undefined });
+      queue.waiting.push({ request, setup: this.#setup, queue, resolve });
       this.#dispatch();
     });
   }
@@ -164,8 +186,9 @@ export class SignatureVerifierPool {
       const queue = busy.reduce((a, b) => (b.servedBytes < a.servedBytes ? b : a));
       const pending = queue.waiting.shift()!;
       this.#virtualTime = queue.servedBytes;
-      queue.servedBytes += pending.bytes;
-      this.#dispatchedBytes += pending.bytes;
+      const { length } = pending.request.bytes;
+      queue.servedBytes += length;
+      this.#dispatchedBytes += length;
       this.#dispatched.push(pending);
       this.#send(pending, 1);
     }
@@ -196,8 +219,9 @@ export class SignatureVerifierPool {
   #resolveInOrder(): void {
     for (let first = this.#dispatched[0]; first?.validity; first = this.#dispatched[0]) {
       this.#dispatched.shift();
-      first.queue.bytes -= first.bytes;
-      this.#dispatchedBytes -= first.bytes;
+      const { length } = first.request.bytes;
+      first.queue.bytes -= length;
+      this.#dispatchedBytes -= length;
       first.resolve(first.validity);
     }
     this.#dispatch();

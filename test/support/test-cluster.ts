@@ -43,6 +43,7 @@ import { memoryDisk } from './memory-folder.ts';
 import { type MemoryJournal, memoryJournal } from './memory-journal.ts';
 import { type MemoryStore, memoryStore } from './memory-store.ts';
 import { MemoryNetwork } from './memory-transport.ts';
+import { runToEnd } from './steps.ts';
 
 export type TestOrderer = {
   readonly epochs: EpochManager;
@@ -71,8 +72,7 @@ const rowsMax = 10_000;
 function inlineVerifier(rule: EnvelopeRule): SignatureVerifier {
   const check = new SignatureCheck({ rule, rowsMax, isPortable: true });
   return {
-    verify: (_, bytes, lengths) =>
-      Promise.resolve(check.verify(bytes, lengths) ?? new Uint8Array(0)),
+    verify: async (_, bytes, lengths) => runToEnd(check.verifyInSteps({ bytes, lengths })),
   };
 }
 

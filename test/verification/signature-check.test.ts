@@ -22,6 +22,7 @@ import {
   testChannelGroup,
 } from '../ledger/fabric/test-channel.ts';
 import type { TestIdentity } from '../support/fabric/organisation.ts';
+import { runToEnd } from '../support/steps.ts';
 import { flipped } from '../support/vectors.ts';
 
 const group = testChannelGroup();
@@ -54,7 +55,9 @@ function verdicts(channelGroup: ConfigGroup, envelopes: readonly Uint8Array[], r
     return config.evaluate('/Channel/Writers', [{ data, identity, signature }]) === undefined;
   });
   const found = Array.from({ length: rounds }, () =>
-    [...(check.verify(encodeList(envelopes), undefined) ?? [])].map((valid) => valid === 1),
+    [...runToEnd(check.verifyInSteps({ bytes: encodeList(envelopes), lengths: undefined }))].map(
+      (valid) => valid === 1,
+    ),
   );
   return { expected, found };
 }

@@ -17,6 +17,13 @@ const { signer } = generateSigner('ed25519');
 const writer = serializedIdentity('ClientMSP', signer.publicKeyPem);
 const rule = { channel: 'main', envelopeBytesMax: 2 ** 20, writers: [writer] };
 
+// Unless a test says otherwise, the process seems to need many cores, so that workers can help.
+let busyMicroseconds = 0;
+process.cpuUsage = () => {
+  busyMicroseconds += 1e12;
+  return { user: busyMicroseconds, system: 0 };
+};
+
 function writeEnvelope(): Uint8Array {
   const payload = encodePayload({
     type: headerTypes.message,
@@ -39,7 +46,7 @@ function createVerifiers(
   },
 ): SignatureVerifierPool {
   const verifiers = new SignatureVerifierPool(
-    { rule, rowsMax: 10, isPortable: true, threadsMax },
+    { rule, rowsMax: 2000, isPortable: true, threadsMax },
     bytesMax,
     onFatal,
     clock,
@@ -84,15 +91,68 @@ t.test(
   },
 );
 
-t.test('signature check: a long list takes many steps, with the same verdicts', async (t) => {
-  const check = new SignatureCheck({ rule, rowsMax: 100, isPortable: false });
-  const envelopes = Array.from({ length: 100 }, writeEnvelope);
-  const forged = [0, 31, 32, 99];
+/** A list of envelopes of which some are forged, and its verdicts. */
+function writeMixedList(count: number) {
+  const forged = [0, 31, 32, 70, count - 1];
+  const envelopes = Array.from({ length: count }, writeEnvelope);
   for (const row of forged) envelopes[row]![envelopes[row]!.length - 1]! ^= 1;
-  const steps = check.verifyInSteps(encodeList(envelopes), undefined);
-  for (let count = 0; count < 4; count++) t.notOk(steps.next().done);
   const expected = Uint8Array.from(envelopes.keys(), (row) => (forged.includes(row) ? 0 : 1));
-  t.strictSame(steps.next(), { done: true, value: expected });
+  return { bytes: encodeList(envelopes), expected };
+}
+
+t.test('signature check: a long list takes steps, and another check can finish it', async (t) => {
+  const { bytes, expected } = writeMixedList(100);
+  const createCheck = () => new SignatureCheck({ rule, rowsMax: 100, isPortable: false });
+  for (const firstSteps of [0, 1, 2, 3]) {
+    const request = { bytes, lengths: undefined };
+    const first = createCheck().verifyInSteps(request);
+    for (let step = 0; step < firstSteps; step++) t.notOk(first.next().done);
+    const second = createCheck().verifyInSteps(structuredClone(request));
+    for (let step = firstSteps; step < 3; step++) t.notOk(second.next().done);
+    t.strictSame(second.next(), { done: true, value: expected }, 'four steps in all');
+  }
+});
+
+t.test('signature verifiers: long lists go to a worker only if it can help', async (t) => {
+  let nowMs = 0;
+  let cpuMs = 0;
+  t.capture(process, 'cpuUsage', () => ({ user: 400 * cpuMs, system: 600 * cpuMs }));
+  const verifiers = createVerifiers(t, 2 ** 24, () => nowMs);
+  const { bytes, expected } = writeMixedList(200);
+  async function isVerifiedAtOnce(coreShare: number, list = bytes): Promise<boolean> {
+    nowMs += 2000;
+    cpuMs += 2000 * coreShare;
+    const result = verifiers.verify('clients', list);
+    t.strictSame((await result)?.subarray(0, 199), expected.subarray(0, 199));
+    return result instanceof Uint8Array;
+  }
+  t.ok(await isVerifiedAtOnce(0.7));
+  t.notOk(await isVerifiedAtOnce(0.8), 'the process needs a whole core');
+  t.ok(await isVerifiedAtOnce(0.1), 'the load has fallen');
+  const withEmptyItems = Buffer.concat([bytes, encodeList(Array(900).fill(new Uint8Array(1)))]);
+  t.notOk(await isVerifiedAtOnce(0.1, withEmptyItems), 'too many envelopes');
+  t.notOk(await isVerifiedAtOnce(0.1, Buffer.concat([bytes, list(2 ** 19)])), 'too many bytes');
+});
+
+t.test('signature verifiers: a slow list is finished later, and is not overtaken', async (t) => {
+  // Each step takes 3 ms.
+  let nowMs = 1000;
+  t.capture(process, 'cpuUsage', () => ({ user: 0, system: 0 }));
+  const verifiers = createVerifiers(t, 2 ** 24, () => (nowMs += 3));
+  const { bytes, expected } = writeMixedList(200);
+  const checks = t.capture(
+    SignatureCheck.prototype,
+    'verifyInSteps',
+    SignatureCheck.prototype.verifyInSteps,
+  );
+  const slow = verifiers.verify(3, bytes);
+  t.equal(checks()[0]?.args[0].verdicts?.length, 64, 'two steps exceed the time of a burst');
+  bytes.fill(0);
+  await Promise.resolve();
+  const next = verifiers.verify(3, encodeList([writeEnvelope()]));
+  t.ok(next instanceof Promise, 'a later request of this source waits');
+  t.ok(verifiers.verify(1, encodeList([writeEnvelope()])) instanceof Uint8Array, 'others do not');
+  t.strictSame(await Promise.race([next, slow]), expected);
 });
 
 t.test('signature verifiers: a request that waits keeps the rule of its epoch', async (t) => {
@@ -132,10 +192,12 @@ t.test('signature verifiers: a burst of small requests does not hold the thread'
   const verifiers = createVerifiers(t, 2 ** 24, () => (nowMs += 2));
   const request = encodeList([writeEnvelope()]);
   const burst = Array.from({ length: 64 }, () => verifiers.verify(3, request));
-  t.equal(nowMs, 3 * 2 * 2, 'three in this thread, each with two readings of the clock');
+  t.equal(burst.filter((result) => result instanceof Uint8Array).length, 3, 'in this thread');
   t.strictSame(new Set((await Promise.all(burst)).map(String)), new Set(['1']));
-  await verifiers.verify(3, request);
-  t.equal(nowMs, 4 * 2 * 2, 'the next burst begins in this thread again');
+  t.ok(
+    verifiers.verify(3, request) instanceof Uint8Array,
+    'the next burst begins in this thread again',
+  );
 });
 
 t.test(
