@@ -81,6 +81,9 @@ Object.assign(timerPromises, {
 syncBuiltinESMExports();
 Date.now = () => Math.floor(now());
 performance.now = () => now() - originMs;
+// The CPU time decides where signatures are verified (`signature-verifier-pool.ts`). The process seems to use a whole
+// core, so lists take the way through the queue, which costs more, and small requests are verified during the call.
+process.cpuUsage = () => ({ user: 1000 * performance.now(), system: 0 });
 
 /** Stops the clocks at this time, in ms since 1970, and runs the timers that are due. */
 export function setTime(ms: number): void {
