@@ -81,7 +81,7 @@ export class Gathering {
   /** The open batch waits until it has this many envelopes. */
   #awaitedCount = 0;
   /** After this time no primary can be waiting any more. */
-  #primaryDeadlineMs = Number.NEGATIVE_INFINITY;
+  #primaryDeadlineMs = 0;
   #cancelBatchTimer: (() => void) | undefined;
   #cancelProposalTimer: (() => void) | undefined;
 
@@ -168,6 +168,6 @@ export class Gathering {
     this.endBatchWait();
     this.#cancelProposalTimer?.();
     this.#cancelProposalTimer = undefined;
-    this.#primaryDeadlineMs = Number.NEGATIVE_INFINITY;
+    this.#primaryDeadlineMs = 0;
   }
 }

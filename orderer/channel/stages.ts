@@ -150,7 +150,9 @@ export class Stages {
       dependencies.clock,
     );
     this.gathering = new Gathering({ ...options, n: consenters.length }, dependencies.timers, {
-      onBatchDue: port.scheduleTurn,
+      onBatchDue: () => {
+        if (this.pool.openBatch.count > 0) port.scheduleTurn();
+      },
       onProposalDue: () => this.#onProposalDue(),
     });
     this.signing = { chain: this.#makeSigningQueue(), messages: this.#makeSigningQueue() };
