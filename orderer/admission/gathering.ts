@@ -112,7 +112,8 @@ export class Gathering {
     const count = countEnvelopes(effective);
     // Clients that stay with one orderer bring it the same count each time. Those that take the orderers in turns bring each
     // an even share, whatever it had before. The median of the three suits both. With only the smaller of the own counts,
-    // 256 clients that take turns cause twice as many batches, and get a rate that is a tenth lower.
+    // 256 clients that take turns cause twice as many batches, and get a rate that is a tenth lower. A faulty origin can
+    // inflate the share, but the median never exceeds the larger of the own counts.
     const estimates = [ownCount, this.#lastOwnCount, Math.floor(count / this.#n)];
     const returningCount = Math.min(estimates.sort((a, b) => a - b)[1]!, largeBatchEnvelopes);
     this.#lastOwnCount = ownCount;

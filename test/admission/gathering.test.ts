@@ -41,7 +41,8 @@ t.test('gathering: the open batch waits for the clients that are likely to retur
   t.equal(awaitedCount([8, 8], 248), 8, 'a few that stay with it');
   t.equal(awaitedCount([9, 97], 159), 64, 'clients that take turns: an even share');
   t.equal(awaitedCount([48, 0], 128), 32, 'even if it had none of them');
-  t.equal(awaitedCount([0, 0], 256), 0, 'but not at an orderer that they do not use');
+  t.equal(awaitedCount([8, 2], 5000), 8, 'a flood of another origin adds none that it has not had');
+  t.equal(awaitedCount([0, 0], 256), 0, 'none at an orderer that they do not use');
 });
 
 t.test('gathering: a single client causes no wait', async (t) => {

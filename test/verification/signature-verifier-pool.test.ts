@@ -179,6 +179,21 @@ t.test('signature verifiers: a source with many requests does not delay the othe
   t.ok(last < 10, completed.join(' '));
 });
 
+t.test('signature verifiers: a flood does not delay the others within one core', async (t) => {
+  // Each request takes 3 ms.
+  let nowMs = 1000;
+  t.capture(process, 'cpuUsage', () => ({ user: 0, system: 0 }));
+  const verifiers = createVerifiers(t, 2 ** 24, () => (nowMs += 3));
+  const flood = Array.from({ length: 100 }, () => verifiers.verify(3, list(100_000)));
+  t.equal(flood.filter((result) => result instanceof Uint8Array).length, 2, 'during the call');
+  let queuedResults = 0;
+  for (const result of flood)
+    if (result instanceof Promise) void result.then(() => queuedResults++);
+  await verifiers.verify('clients', list(100_000));
+  t.ok(queuedResults < 10, `${queuedResults} of the flood came first`);
+  await Promise.all(flood);
+});
+
 t.test('signature verifiers: a full queue rejects requests of its own source only', async (t) => {
   const verifiers = createVerifiers(t, 2 ** 20);
   t.ok(verifiers.verify(3, list(2 ** 21)), 'an empty queue accepts any size');
