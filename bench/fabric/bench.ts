@@ -1,20 +1,18 @@
 /**
  * `verbatim bench --fabric`: measures orderers as the peers and gateways of Hyperledger Fabric use
- * them, and compares them with those of another executable. All executables get the same
- * certificates, `orderer.yaml` and config blocks, and empty ledgers in each round. With the fault model
- * `crash` the channel has the type etcdraft, so Fabric's executable runs Raft.
+ * them, in turns with those of another executable. Each executable gets a network of its own, with the same
+ * settings. With the fault model `crash` the channel has the type etcdraft, so Fabric's executable runs Raft.
  */
 
-import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { operationsPort } from '../../cli/fabric/home.ts';
-import { joinParts, loadPart, measureContest, type Target } from '../harness/contest.ts';
-import { type ChannelHost, measureIdleChannels } from '../harness/idle.ts';
-import { withLoad } from '../harness/load-processes.ts';
+import { withStarted } from '../harness/closing.ts';
+import { joinParts, loadPart, measureContest, medianOf, withServices } from '../harness/contest.ts';
+import { measureIdleChannels } from '../harness/idle.ts';
 import { type LoadFigures, latencyTitles, loadTitles, type Timing } from '../harness/measure.ts';
 import { compareServices, rowsOf, showProgress, type Text } from '../harness/report.ts';
 import { findExecutable, isHealthy, waitUntil } from '../harness/servers.ts';
-import { withHome } from '../harness/temporary-home.ts';
+import { startInHome, withHome } from '../harness/temporary-home.ts';
 import { startClock, sum } from '../harness/usage.ts';
 import { type NetworkOptions, ordererCountOf } from '../rest/conditions.ts';
 import { type LoadKind, loadKindsOf, planBroadcasts, type Turn } from './load.ts';
@@ -39,74 +37,62 @@ const raftBatchTimeout = '50ms';
 
 export async function measureFabric(options: FabricOptions, timing: Timing) {
   // Several channels, because garbage collection changes the memory of a process by as much as one.
-  const { size = 1_300, compare, rounds = 1, channels = 4, keep = false, workers } = options;
-  const [orderers, { faultModel }] = [ordererCountOf(options), options];
-  const programs: { name: string; executable?: string }[] = [{ name: 'verbatim' }];
+  const { size = 1_300, compare, rounds = 1, channels = 4, keep, workers, faultModel } = options;
+  const orderers = ordererCountOf(options);
+  const serviceOf = (name: string, executable?: string) => ({
+    name,
+    start: () =>
+      startInHome(async (home) => {
+        if (keep)
+          console.error(`\nThe certificates, ledgers and logs of ${name} are in ${home.path}.`);
+        const network = await createNetwork(home.path, orderers, faultModel);
+        const settings = { executable, workers, raftBatchTimeout };
+        const host = await hostOrderers(home, network, join(home.path, 'orderers'), settings);
+        await host.start();
+        const plans = planBroadcasts(network, size, timing, options.connections);
+        const close = () => host.stop().then(home.close, home.close);
+        return { network, host, pids: host.pids(), plans, close };
+      }, keep),
+  });
+  const services = [serviceOf('verbatim')];
   if (compare !== undefined)
-    programs.push({ name: compare, executable: findExecutable('--compare', compare) });
-  return withHome(async (home) => {
-    const network = await createNetwork(home.path, orderers, faultModel);
-    const kinds = options.kinds ?? loadKindsOf(network);
-    let starts = 0;
-    const withOrderers = async <T>(
-      executable: string | undefined,
-      use: (host: ChannelHost) => Promise<T>,
-    ) => {
-      const folder = join(home.path, 'rounds', String(++starts));
-      const host = await hostOrderers(home, network, folder, {
-        executable,
-        workers,
-        raftBatchTimeout,
-      });
-      const result = await host
-        .start()
-        .then(() => use(host))
-        .finally(host.stop);
-      if (!keep) await rm(folder, { recursive: true });
-      return result;
-    };
-    // One load process for all rounds, because signing its transactions takes long.
-    const plans = planBroadcasts(network, size, timing, options.connections);
-    const [turns] = await withLoad(plans, (load) => {
-      const measure = ({ name, executable }: (typeof programs)[number]) =>
-        withOrderers(executable, (host) =>
-          measureLoads({ name, pids: host.pids(), load }, kinds, starts, timing),
-        );
-      return measureContest([{ name: 'all loads', contenders: programs, measure }], rounds);
-    });
-    const results = [];
-    // Idle channels are measured once: their cost changes little, and the measurement takes minutes.
-    for (const [index, figures] of turns!.entries()) {
-      const { name, executable } = programs[index]!;
-      const measure = (host: ChannelHost) => measureIdleChannels(host, channels, timing);
-      const idle = channels > 0 ? await withOrderers(executable, measure) : undefined;
-      // A median would hide a single round that had to sign.
-      const signedLate = sum(figures.rounds.map((round) => round.signedLate));
-      results.push({ orderer: name, ...figures, signedLate, idleChannel: idle?.idleChannel });
-    }
-    if (keep) console.error(`\nThe certificates, ledgers and logs are in ${home.path}.`);
-    return { envelopeBytes: size, orderers, faultModel, rounds, channels, results };
-  }, keep);
+    services.push(serviceOf(compare, findExecutable('--compare', compare)));
+  const turnCount = Math.ceil(timing.seconds / turnSecondsMax);
+  const measured = await withServices(services, async (targets) => {
+    const kinds = options.kinds ?? loadKindsOf(targets[0]!.network);
+    const parts = kinds.map((kind) =>
+      loadPart(targets, kind, { kind } satisfies Turn, timing.seconds / turnCount),
+    );
+    // The warm-up is that of each load.
+    const warmupSeconds = kinds.length * timing.warmupSeconds;
+    const byPart = await measureContest(parts, rounds * turnCount, warmupSeconds);
+    return joinParts<FiguresByKind>(parts, byPart);
+  });
+  const results = [];
+  for (const [index, { service, rounds: turns }] of measured.entries()) {
+    const roundFigures = Array.from({ length: rounds }, (_, round) =>
+      joinTurns(turns.slice(round * turnCount, (round + 1) * turnCount)),
+    );
+    // Idle channels are measured once, because that takes minutes, and on new orderers, whose memory the load has not grown.
+    const idle =
+      channels > 0
+        ? await withStarted(services[index]!.start(), ({ host }) =>
+            measureIdleChannels(host, channels, timing),
+          )
+        : undefined;
+    const figures = { ...joinTurns(turns), rounds: roundFigures, idleChannel: idle?.idleChannel };
+    results.push({ orderer: service, service, ...figures });
+  }
+  return { envelopeBytes: size, orderers, faultModel, rounds, channels, results };
 }
 
 type FiguresByKind = Partial<Record<LoadKind, LoadFigures>>;
 
-/** The warm-up is that of each load. */
-async function measureLoads(
-  target: Target,
-  kinds: readonly LoadKind[],
-  chain: number,
-  timing: Timing,
-) {
-  const turnCount = Math.ceil(timing.seconds / turnSecondsMax);
-  const parts = kinds.map((kind) =>
-    loadPart([target], kind, { kind, chain } satisfies Turn, timing.seconds / turnCount),
-  );
-  const results = await measureContest(parts, turnCount, kinds.length * timing.warmupSeconds);
-  const { service, rounds, ...medians } = joinParts<FiguresByKind>(parts, results)[0]!;
-  const turns = results.flat().flatMap((result) => result.rounds);
-  return { ...medians, signedLate: sum(turns.map((turn) => turn.signedLate)) };
-}
+/** The medians, except for the transactions signed late: a median would hide a single turn that had to sign. */
+const joinTurns = (turns: readonly FiguresByKind[]) => ({
+  ...medianOf(turns),
+  signedLate: sum(turns.flatMap(Object.values).map(({ signedLate }) => signedLate)),
+});
 
 type Report = Awaited<ReturnType<typeof measureFabric>>;
 

@@ -34,10 +34,11 @@ export class Envelopes {
   readonly #identity: LocalIdentity;
   readonly #data: Uint8Array;
   readonly #onSignedLate: (count: number) => void;
+  /** A chunk is removed when all of it is taken. */
   readonly #chunks: Chunk[] = [];
-  /** The place of the next presigned envelope. */
-  #next = { chunk: 0, index: 0 };
-  /** Number of transactions that were taken for this chain. */
+  /** The place of the next envelope in the first chunk. */
+  #index = 0;
+  /** Number of transactions that were taken. */
   taken = 0;
 
   /** Throws an Error if `size` is less than the minimum size of an envelope. */
@@ -63,33 +64,29 @@ export class Envelopes {
 
   /** Signs the next `count` transactions, unless they are signed. Later ones are signed when taken. */
   presign(count: number): void {
-    const lengths = this.#chunks.slice(this.#next.chunk).map(({ ends }) => ends.length);
-    for (let left = sum(lengths) - this.#next.index; left < count;) {
+    const lengths = this.#chunks.map(({ ends }) => ends.length);
+    for (let left = sum(lengths) - this.#index; left < count;) {
       const chunk = this.#createChunk(count - left);
       this.#chunks.push(chunk);
       left += chunk.ends.length;
     }
   }
 
-  /** Begins again with the first one. For another chain. */
-  restart(): void {
-    this.taken = 0;
-    this.#next = { chunk: 0, index: 0 };
-  }
-
   /** The next transactions, as consecutive gRPC messages. */
   take(count: number): Uint8Array {
-    const { chunk, index } = this.#next;
-    if (chunk === this.#chunks.length) {
+    if (this.#chunks.length === 0) {
       this.taken += count;
       this.#onSignedLate(count);
       return Buffer.concat(Array.from({ length: count }, () => this.#createMessage()));
     }
-    const { messages, ends } = this.#chunks[chunk]!;
+    const [{ messages, ends }, index] = [this.#chunks[0]!, this.#index];
     const length = Math.min(count, ends.length - index);
     this.taken += length;
-    this.#next.index += length;
-    if (this.#next.index === ends.length) this.#next = { chunk: chunk + 1, index: 0 };
+    this.#index += length;
+    if (this.#index === ends.length) {
+      this.#chunks.shift();
+      this.#index = 0;
+    }
     const part = messages.subarray(ends[index - 1] ?? 0, ends[index + length - 1]);
     return length === count ? part : Buffer.concat([part, this.take(count - length)]);
   }

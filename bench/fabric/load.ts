@@ -36,8 +36,6 @@ export type Turn = {
   readonly kind: LoadKind;
   /** The time for which transactions are signed in advance. Default: no further ones are. */
   readonly seconds?: number;
-  /** Changes whenever the orderers start with empty ledgers. */
-  readonly chain: number;
 };
 
 type Plan = {
@@ -90,7 +88,6 @@ export function openLoad(
   let clients: Promise<void>[] = [];
   let isStopping = false;
   let delivered = 0;
-  let lastChain: number | undefined;
   let onBlock = (): void => {};
   const waitForDelivery = (count: number) =>
     waitUntil('Accepted transactions are not delivered', () => delivered >= count, orderTimeoutMs);
@@ -122,10 +119,7 @@ export function openLoad(
   };
 
   return {
-    async start({ kind, seconds = 0, chain }: Turn) {
-      const isNewChain = chain !== lastChain;
-      lastChain = chain;
-      if (isNewChain) envelopes.restart();
+    async start({ kind, seconds = 0 }: Turn) {
       envelopes.presign(Math.ceil(presignedReserve * (perSecondMax[kind] ?? 0) * seconds));
       const peers = Array.from({ length: connectionCount }, () => network.orderers.map(connect));
       connections = [...peers.flat(), connect(1)];
@@ -136,8 +130,7 @@ export function openLoad(
       };
       const isOpen = () => deliver(connections.at(-1)!, envelopes, onDelivery);
       await waitUntil('Deliver is unavailable', isOpen, orderTimeoutMs);
-      if (isNewChain) {
-        delivered = 0;
+      if (envelopes.taken === 0) {
         // New orderers of Fabric reject transactions until they are connected to each other.
         const common = isRaftNetwork(network) ? undefined : envelopes.take(1);
         for (const connection of peers[0]!) {

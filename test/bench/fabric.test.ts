@@ -1,6 +1,6 @@
 /** `verbatim bench --fabric`: its parts, and a short run with orderers. */
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { broadcastOnStreams } from '../../bench/fabric/calls.ts';
@@ -14,6 +14,7 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes, parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { verbatim } from '../networks/command-line.ts';
+import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.test('fabric load: signs unique transactions that the channel accepts', async (t) => {
@@ -39,8 +40,6 @@ t.test('fabric load: signs unique transactions that the channel accepts', async 
     return txId;
   });
   t.equal(new Set(txIds).size, 5);
-  envelopes.restart();
-  t.strictSame(envelopes.take(1), presigned[0]);
   t.throws(() => new Envelopes({ ...options, size: 100 }), /--size .*\d+/);
 });
 
@@ -59,9 +58,6 @@ t.test('fabric load: tops up its transactions, and counts those signed late', as
   const all = new Set<string>();
   new MessageReader(2000).read(Buffer.concat(taken), (each) => all.add(each.toString('hex')));
   t.strictSame([all.size, envelopes.taken, signedLate], [8, 8, 2]);
-  envelopes.restart();
-  envelopes.take(6);
-  t.equal(signedLate, 2, 'another chain gets all that were signed in advance');
 });
 
 t.test(
@@ -103,4 +99,25 @@ t.test('bench --fabric: measures orderers of a temporary network and removes it'
   t.type(result.signedLate, 'number');
   t.match(result.idleChannel, { cpuPercent: Number, mebibytes: Number, restartSeconds: Number });
   t.strictSame(readdirSync(tempFolder), []);
+});
+
+t.test('bench --fabric --compare: keeps both networks running through all rounds', async (t) => {
+  const folder = await makeTempFolder(t);
+  const [other, starts] = [join(folder, 'orderer'), join(folder, 'starts')];
+  const orderer = `"${process.execPath}" "${join(root, 'deploy/orderer.mjs')}"`;
+  writeFileSync(other, `#!/bin/sh\necho start >>"${starts}"\nexec ${orderer} "$@"\n`, {
+    mode: 0o755,
+  });
+  const shortRun = ['--orderers', '1', '--warmup', '0.1', '--duration', '0.2', '--channels', '0'];
+  const args = ['bench', '--fabric', ...shortRun, '--compare', other, '--rounds', '2', '--json'];
+  const { code, stdout, stderr } = await verbatim(args, { TMPDIR: folder });
+  t.equal(code, 0, stderr);
+  t.equal(readFileSync(starts, 'utf8'), 'start\n');
+  const { results } = JSON.parse(stdout);
+  t.match(results, [{ orderer: 'verbatim' }, { orderer: other }]);
+  for (const { rounds } of results) {
+    t.equal(rounds.length, 2);
+    for (const { stream, signedLate } of rounds) t.ok(stream.perSecond > 0 && signedLate >= 0);
+  }
+  t.strictSame(readdirSync(folder).sort(), ['orderer', 'starts']);
 });
