@@ -82,6 +82,22 @@ await check(
   { share: 0.6, copies: 3.5 },
 );
 
+/** TCP's BBR all but stops a connection for 200 ms and a round trip. It does so every ten seconds, and this every two. */
+const stallToPrimary: Attack = (setup) => ({
+  transformSent(to, message) {
+    const leftMs = 250 - (setup.now() % 2000);
+    if (to !== 0 || leftMs <= 0) return [message];
+    setup.schedule(leftMs, () => setup.send(to, message));
+    return [];
+  },
+});
+t.test('narrow links: a longer view timeout outlasts a connection that stalls', async (t) => {
+  const attacks = new Map([[1, stallToPrimary]]);
+  const load = { ...usual, linkRates: { up: [100] }, clients: 32, count: 200, attacks };
+  t.ok((await runOnNarrowLinks(load)).viewChanges > 0, 'the default does not');
+  t.equal((await runOnNarrowLinks({ ...load, viewTimeoutTicks: 50 })).viewChanges, 0);
+});
+
 t.test('narrow links: an orderer admits only what its link carries soon', async (t) => {
   const { scenario } = await runOnNarrowLinks({ ...usual, bytes: 1_000_000, count: 16 });
   const origin = scenario.orderers[1]!;

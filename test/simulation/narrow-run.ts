@@ -12,6 +12,7 @@ export type NarrowLoad = {
   /** The orderer of those clients. Orderer 0 is the primary. */
   readonly origin: number;
   readonly faultModel?: FaultModelName;
+  readonly viewTimeoutTicks?: number;
   readonly attacks?: SimulationOptions['attacks'];
   /** The number of large transactions after which the load ends. */
   readonly count?: number;
@@ -30,6 +31,7 @@ export async function runOnNarrowLinks(load: NarrowLoad) {
     ...timedProfile(faultModel, n),
     linkRates,
     distanceMs: 20,
+    viewTimeoutTicks: load.viewTimeoutTicks,
     writers: 'listed' as const,
   };
   const scenario = await Scenario.start({ profile: { ...profile, isUndisturbed: false }, attacks });

@@ -43,6 +43,7 @@ export type RunProfile = {
   readonly distanceMs?: number;
   /** Without them, the bandwidth is unlimited. */
   readonly linkRates?: LinkRates;
+  readonly viewTimeoutTicks?: number | undefined;
   /** Maximum delays: network, journal write, ledger write, ledger read, signature verification. */
   readonly travelMs: number;
   readonly syncMs: number;

@@ -275,7 +275,7 @@ export class SimulatedOrderer {
       isSelf: ({ id }) => id === this.id + 1,
       options: {
         incarnation,
-        viewTimeoutTicks: 15,
+        viewTimeoutTicks: profile.viewTimeoutTicks ?? 15,
         paceTicks: this.#attackPlan?.paceTicks ?? (profile.isTimed ? 3 : 1),
         statusTicks: 10,
         tickMs,
