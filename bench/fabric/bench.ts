@@ -50,7 +50,9 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
         const host = await hostOrderers(home, network, join(home.path, 'orderers'), settings);
         await host.start();
         const plans = planBroadcasts(network, size, timing, options.connections);
-        const close = () => host.stop().then(home.close, home.close);
+        const close = async (): Promise<void> => {
+          await host.stop().finally(home.close);
+        };
         return { network, host, pids: host.pids(), plans, close };
       }, keep),
   });
