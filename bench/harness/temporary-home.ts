@@ -51,5 +51,5 @@ export async function startInHome<T>(
 }
 
 /** Calls `use` with a new folder, and closes the folder afterwards. */
-export const withHome = <T>(use: (home: TemporaryHome) => Promise<T>, keep = false): Promise<T> =>
-  startInHome((home) => use(home).finally(home.close), keep);
+export const withHome = <T>(use: (home: TemporaryHome) => Promise<T>): Promise<T> =>
+  startInHome((home) => use(home).finally(home.close));
