@@ -35,26 +35,37 @@ const turnSecondsMax = 2;
 /** That of Fabric's BFT orderers. With the usual 2 s, one transaction would measure only this timer. */
 const raftBatchTimeout = '50ms';
 
+/** Starts a network with empty ledgers. Without `executable`, its orderers are ours. */
+const startNetwork = (options: FabricOptions, executable?: string) =>
+  startInHome(async (home) => {
+    const { keep, faultModel, workers } = options;
+    if (keep)
+      console.error(
+        `\nThe certificates, ledgers and logs of ${executable ?? 'verbatim'} are in ${home.path}.`,
+      );
+    const network = await createNetwork(home.path, ordererCountOf(options), faultModel);
+    const settings = { executable, workers, raftBatchTimeout };
+    const host = await hostOrderers(home, network, join(home.path, 'orderers'), settings);
+    await host.start();
+    const close = async (): Promise<void> => {
+      await host.stop().finally(home.close);
+    };
+    return { network, host, pids: host.pids(), close };
+  }, options.keep);
+
 export async function measureFabric(options: FabricOptions, timing: Timing) {
   // Several channels, because garbage collection changes the memory of a process by as much as one.
-  const { size = 1_300, compare, rounds = 1, channels = 4, keep, workers, faultModel } = options;
-  const orderers = ordererCountOf(options);
+  const { size = 1_300, compare, rounds = 1, channels = 4, faultModel } = options;
   const serviceOf = (name: string, executable?: string) => ({
     name,
-    start: () =>
-      startInHome(async (home) => {
-        if (keep)
-          console.error(`\nThe certificates, ledgers and logs of ${name} are in ${home.path}.`);
-        const network = await createNetwork(home.path, orderers, faultModel);
-        const settings = { executable, workers, raftBatchTimeout };
-        const host = await hostOrderers(home, network, join(home.path, 'orderers'), settings);
-        await host.start();
-        const plans = planBroadcasts(network, size, timing, options.connections);
-        const close = async (): Promise<void> => {
-          await host.stop().finally(home.close);
-        };
-        return { network, host, pids: host.pids(), plans, close };
-      }, keep),
+    executable,
+    async start() {
+      const started = await startNetwork(options, executable);
+      return {
+        ...started,
+        plans: planBroadcasts(started.network, size, timing, options.connections),
+      };
+    },
   });
   const services = [serviceOf('verbatim')];
   if (compare !== undefined)
@@ -65,7 +76,7 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
     const parts = kinds.map((kind) =>
       loadPart(targets, kind, { kind } satisfies Turn, timing.seconds / turnCount),
     );
-    // The warm-up is that of each load.
+    // A contest divides the warm-up among the loads, and each is to get the whole time.
     const warmupSeconds = kinds.length * timing.warmupSeconds;
     const byPart = await measureContest(parts, rounds * turnCount, warmupSeconds);
     return joinParts<FiguresByKind>(parts, byPart);
@@ -78,13 +89,14 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
     // Idle channels are measured once, because that takes minutes, and on new orderers, whose memory the load has not grown.
     const idle =
       channels > 0
-        ? await withStarted(services[index]!.start(), ({ host }) =>
+        ? await withStarted(startNetwork(options, services[index]!.executable), ({ host }) =>
             measureIdleChannels(host, channels, timing),
           )
         : undefined;
     const figures = { ...joinTurns(turns), rounds: roundFigures, idleChannel: idle?.idleChannel };
     results.push({ orderer: service, service, ...figures });
   }
+  const orderers = ordererCountOf(options);
   return { envelopeBytes: size, orderers, faultModel, rounds, channels, results };
 }
 
