@@ -115,9 +115,14 @@ t.test('bench --fabric --compare: keeps both networks running through all rounds
   t.equal(readFileSync(starts, 'utf8'), 'start\n');
   const { results } = JSON.parse(stdout);
   t.match(results, [{ orderer: 'verbatim' }, { orderer: other }]);
-  for (const { rounds } of results) {
+  for (const { rounds, stream, signedLate } of results) {
     t.equal(rounds.length, 2);
-    for (const { stream, signedLate } of rounds) t.ok(stream.perSecond > 0 && signedLate >= 0);
+    const [first, second] = rounds;
+    const meanRate = (first.stream.perSecond + second.stream.perSecond) / 2;
+    // The report rounds each figure to three digits.
+    t.ok(Math.abs(stream.perSecond / meanRate - 1) < 0.02, 'the rate is the median of the rounds');
+    t.equal(signedLate, first.signedLate + second.signedLate);
+    for (const round of rounds) t.ok(round.stream.perSecond > 0 && round.signedLate >= 0);
   }
   t.strictSame(readdirSync(folder).sort(), ['orderer', 'starts']);
 });
