@@ -82,7 +82,10 @@ await check(
   { share: 0.6, copies: 3.5 },
 );
 
-/** TCP's BBR all but stops a connection for 200 ms and a round trip. It does so every ten seconds, and this every two. */
+/**
+ * Every ten seconds, TCP's BBR all but stops a connection for 200 ms and a round trip. Here that happens every two
+ * seconds, so that a short load meets it.
+ */
 const stallToPrimary: Attack = (setup) => ({
   transformSent(to, message) {
     const leftMs = 250 - (setup.now() % 2000);
