@@ -1,8 +1,8 @@
 # Two images with the same files: Node, Verbatim, the libraries for RDMA and BusyBox.
 # docs/containers.md describes them.
 #
-#     docker build --tag verbatim:0.6.0 .
-#     docker build --tag verbatim-fabric-orderer:0.6.0 --target fabric-orderer .
+#     docker build --tag verbatim:0.7.0 .
+#     docker build --tag verbatim-fabric-orderer:0.7.0 --target fabric-orderer .
 
 # Any image of Debian 12 with Node.js 20.19 or newer, and npm.
 ARG BUILD_IMAGE=docker.io/library/node:26-bookworm-slim

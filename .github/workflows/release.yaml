@@ -1,4 +1,4 @@
-# Tests everything for a tag such as v0.6.0, and keeps the files of the release with the run. It publishes nothing.
+# Tests everything for a tag such as v0.7.0, and keeps the files of the release with the run. It publishes nothing.
 name: Release
 
 on:

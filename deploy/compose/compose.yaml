@@ -17,7 +17,7 @@ x-hardened: &hardened
 
 x-job: &job
   <<: *hardened
-  image: ${VERBATIM_IMAGE:-verbatim:0.6.0}
+  image: ${VERBATIM_IMAGE:-verbatim:0.7.0}
   # `init` builds it. A registry may have another project's image under this name.
   pull_policy: never
   network_mode: none
@@ -55,7 +55,7 @@ x-seed: &seed
 
 x-orderer: &orderer
   <<: *hardened
-  image: ${VERBATIM_IMAGE:-verbatim:0.6.0}
+  image: ${VERBATIM_IMAGE:-verbatim:0.7.0}
   pull_policy: never
   restart: unless-stopped
   # `verbatim backup` and `verbatim restore` need it for a pruned ledger.
@@ -282,7 +282,7 @@ services:
   # Gives the gateway a key, which it lists as a writer, block 0 and a token, and makes it a target of Prometheus.
   init-gateway:
     <<: *hardened
-    image: ${VERBATIM_IMAGE:-verbatim:0.6.0}
+    image: ${VERBATIM_IMAGE:-verbatim:0.7.0}
     pull_policy: never
     healthcheck: {disable: true}
     environment: *size
@@ -300,7 +300,7 @@ services:
   gateway:
     <<: *hardened
     extends: {file: sizes.yaml, service: "gateway-of-${VERBATIM_ORDERERS:-4}"}
-    image: ${VERBATIM_IMAGE:-verbatim:0.6.0}
+    image: ${VERBATIM_IMAGE:-verbatim:0.7.0}
     pull_policy: never
     profiles: [coordination]
     restart: unless-stopped
@@ -326,7 +326,7 @@ services:
   # The command line, with the administrator's key: docker compose run --rm verbatim status
   verbatim:
     <<: *hardened
-    image: ${VERBATIM_IMAGE:-verbatim:0.6.0}
+    image: ${VERBATIM_IMAGE:-verbatim:0.7.0}
     pull_policy: never
     profiles: [tools]
     entrypoint: [verbatim]

@@ -3,7 +3,7 @@ name: verbatim-member
 
 services:
   orderer:
-    image: ${VERBATIM_IMAGE:-verbatim:0.6.0}
+    image: ${VERBATIM_IMAGE:-verbatim:0.7.0}
     build: ../..
     pull_policy: never
     command: [/opt/verbatim/deploy/container/member.sh]

@@ -118,7 +118,7 @@ export async function runThreeWithCounters(t: Test, docker: Sandbox): Promise<vo
     "docker inspect --format '{{.State.ExitCode}}' verbatim-{counter2,orderer2,orderer3}-1";
   t.equal(await shell.run(exitCodes), '0\n0\n0\n');
   t.match(await probe('verbatim-orderer1-1'), { code: 1, stderr: 'is not ready' });
-  t.match(await probe('verbatim:0.6.0'), { code: 0 }, "the image's check needs no quorum");
+  t.match(await probe('verbatim:0.7.0'), { code: 0 }, "the image's check needs no quorum");
 
   await shell.run(`docker compose rm --force {seed-counter,counter}2 {card,seed,orderer}{2,3}
     docker volume rm verbatim_{counter2,orderer2,orderer3}

@@ -146,7 +146,7 @@ const nameOf = ({ page, heading, position }: ShellBlock): string =>
 
 /** Puts the command on a machine, as "Install" does. */
 export const installVerbatim = (machine: Machine) =>
-  machine.run(`ln -s verbatim-0.6.0 /opt/verbatim
+  machine.run(`ln -s verbatim-0.7.0 /opt/verbatim
     ln -s /opt/verbatim/deploy/verbatim.mjs /usr/local/bin/verbatim`);
 
 /** Installs the command by the manual, and lets the administrator log in. */
@@ -169,7 +169,7 @@ export async function administer(site: Site, command: string): Promise<CommandRe
 }
 
 /** The versions that the manual installs. */
-export const checkouts = { 'verbatim-0.6.0': root, 'verbatim-next': root };
+export const checkouts = { 'verbatim-0.7.0': root, 'verbatim-next': root };
 
 export async function requireOrdering(t: Test, site: Site, when: string): Promise<void> {
   await site.untilReady();

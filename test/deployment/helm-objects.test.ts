@@ -132,7 +132,7 @@ t.test('chart: the users and the digest can be set', { skip: skipReason('helm') 
   for (const { securityContext, initContainers = [], containers } of pods) {
     t.strictSame(securityContext, fixed);
     for (const container of [...initContainers, ...containers]) {
-      t.equal(container.image, `registry.example.com/verbatim:0.6.0@${digest}`);
+      t.equal(container.image, `registry.example.com/verbatim:0.7.0@${digest}`);
       const user = container.name.endsWith('counter') ? 1000680001 : undefined;
       t.equal(container.securityContext.runAsUser, user);
     }
