@@ -247,7 +247,7 @@ async function javascript(names) {
 function compile(projects) {
   const inputs = () => [
     join(root, 'package-lock.json'),
-    ...listSources(['projects'], /(?<!ceilings)\.json$/),
+    ...listSources(['projects'], /\.json$/),
     ...listSources([...compiledFolders, 'dashboard'], /(?<!\.d)\.ts$/),
   ];
   const results = () => listModules(out, compiledFolders);

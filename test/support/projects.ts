@@ -24,7 +24,7 @@ function readProject(name: string): Project {
 
 function readProjects(folder: string): Project[] {
   return readdirSync(join(root, 'projects', folder))
-    .filter((file) => file.endsWith('.json') && !['ceilings.json', 'options.json'].includes(file))
+    .filter((file) => file.endsWith('.json') && file !== 'options.json')
     .map((file) => readProject(join(folder, file.replace('.json', ''))));
 }
 
