@@ -4,7 +4,7 @@
 #     docker build --tag verbatim:0.7.0 .
 #     docker build --tag verbatim-fabric-orderer:0.7.0 --target fabric-orderer .
 
-# Any image of Debian 12 with Node.js 20.19 or newer, and npm.
+# Any image of Debian 12 with Node.js 26.6 or newer, and npm.
 ARG BUILD_IMAGE=docker.io/library/node:26-bookworm-slim
 
 FROM ${BUILD_IMAGE} AS build

@@ -9,7 +9,7 @@
 first_parts=(check verbs test)
 main_lane=(promises files engines)
 side_lane=(package history native liars search)
-last_parts=(node20 simulations enumeration coverage mutants extremes budget)
+last_parts=(simulations enumeration coverage mutants extremes budget)
 
 usual_parts=(check test promises history search)
 
@@ -31,12 +31,6 @@ part_check() {
   step 'committed types of the package' git diff --exit-code --stat -- package/index.d.ts
 }
 part_test() { tests 'the main job' npm test; }
-# What was released for Node 20 keeps working there.
-part_node20() {
-  local folder
-  folder=$(install_node 20) || { step 'Node 20 is installed' false; return; }
-  PATH="$folder:$PATH" tests 'the main job on Node 20' node out/test/run.js
-}
 part_promises() {
   tests 'the promises, the released formats, and all short files' npm test -- --except-main --short "${promise_tests[@]}"
 }

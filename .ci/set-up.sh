@@ -3,7 +3,7 @@
 has() { type "$@" >/dev/null 2>&1; }
 
 new_enough() {
-  node -e 'process.exit(parseInt(process.versions.node) >= process.argv[1] ? 0 : 1)' "$(<.node-version)" 2>/dev/null
+  node -e "import('./deploy/requirements.mjs').then(({ runChecked }) => runChecked(1, () => {}))" 2>/dev/null
 }
 
 # Installs this major version of Node from npm, and prints the folder of its program.
@@ -36,7 +36,7 @@ set_up() {
   packages+=(libibverbs-dev librdmacm-dev)
   # Node needs it from version 25 on.
   packages+=(libatomic1)
-  if runs test node20 promises files engines package mutants; then
+  if runs test promises files engines package mutants; then
     # Network namespaces, and disks that lose power.
     packages+=(iproute2 xfsprogs)
     # TLS, keys in hardware, and the files for deployment.

@@ -12,9 +12,10 @@ export class SetupError extends Error {}
 export async function runChecked(exitCode, work) {
   try {
     const [major, minor] = process.versions.node.split('.').map(Number);
-    if (major < 20 || (major === 20 && minor < 19))
+    // Before 26.6, a request over TLS can wait behind a stream of the same client.
+    if (major < 26 || (major === 26 && minor < 6))
       throw new SetupError(
-        `Verbatim needs Node.js 20.19 or later, and this is ${process.versions.node}.`,
+        `Verbatim needs Node.js 26.6 or later, and this is ${process.versions.node}.`,
       );
     // Node has this exit code for a module that waits for what can no longer happen. It sets it only in the first one.
     const onStuck = () => process.exit(process.exitCode || 13);

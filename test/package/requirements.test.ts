@@ -16,8 +16,8 @@ function runOn(machine: object, ...args: string[]) {
 }
 
 t.test('requirements: each executable refuses too old a Node in one sentence', async (t) => {
-  const machine = { versions: { node: '20.18.3' } };
-  const sentence = 'Verbatim needs Node.js 20.19 or later, and this is 20.18.3.\n';
+  const machine = { versions: { node: '26.5.1' } };
+  const sentence = 'Verbatim needs Node.js 26.6 or later, and this is 26.5.1.\n';
   // Units and images name those in `out/`.
   const compiled = ['out/deploy/cli.js', 'out/orderer/main.js', 'out/fabric/main.js'];
   for (const file of ['deploy/verbatim.mjs', 'deploy/orderer.mjs', ...compiled])

@@ -4,7 +4,7 @@
  *
  * Each installation is in an empty folder, with an empty home and without install scripts; by an
  * ordinary user if this runs as root. It must have exactly the dependencies that the release lists.
- * The package file is tried with Node 20 to 26, which come from npm, and the last commit is installed
+ * The package file is tried with the oldest and the newest Node that it supports, which come from npm, and the last commit is installed
  * from its git URL. Words after the command choose steps.
  */
 import assert from 'node:assert/strict';
@@ -51,7 +51,7 @@ function run(command, args, options) {
 }
 
 /** The major version of npm that comes with each of Node. One has the newest npm instead. */
-const npmOfNode = { 12: 6, 18: 10, 20: 10, 22: 10, 24: 12, 26: 11 };
+const npmOfNode = { 12: 6, 24: 11, 26.6: 12, 26: 11 };
 
 /** The folder with the programs `node` and `npm` of this major version of Node. */
 function installNode(major) {
@@ -182,12 +182,12 @@ try {
     assert.ok(release, 'The step `npm pack` has made no package.');
     return release[name];
   };
-  for (const major of [20, 22, 24, 26]) {
+  for (const major of ['26.6', '26']) {
     await step(`package file, Node ${major}`, () =>
       tryPackage(`file${major}`, major, packageOf('main')),
     );
   }
-  for (const major of [20, 26]) {
+  for (const major of ['26.6', '26']) {
     await step(`global installation without a registry, Node ${major}`, async () => {
       const flags = ['--global', '--offline', `--cache=${makeFolder(`cache${major}`)}`];
       const { use } = await install(`global${major}`, major, packageOf('main'), ...flags);
@@ -218,19 +218,18 @@ try {
     if (user.uid) run('chown', ['-R', `${user.uid}:${user.gid}`, clone]);
     return { file: `git+file://${clone}`, listed: release?.main.listed };
   };
-  await step('git URL, Node 20', () => tryPackage('git20', 20, gitSource()));
-  await step('git URL, Node 26', () => install('git26', 26, gitSource()));
+  await step('git URL', () => tryPackage('git', 26, gitSource()));
   await step('git URL, npm 12', async () => {
     const { file } = gitSource();
-    const { use } = await install('git-bare', 24, { file }, '--allow-git=root');
+    const { use } = await install('git-bare', '26.6', { file }, '--allow-git=root');
     assert.throws(() => use('node_modules/.bin/verbatim', ['--version']), /without that flag\.\n$/);
-    await install('git24', 24, gitSource(), '--allow-git=root', '--no-ignore-scripts');
+    await install('git-scripts', '26.6', gitSource(), '--allow-git=root', '--no-ignore-scripts');
   });
-  for (const major of [12, 18]) {
+  for (const major of [12, 24]) {
     await step(`too old: Node ${major}`, () => {
       const env = { ...process.env, PATH: `${installNode(major)}:${process.env.PATH}` };
       const sentence = new RegExp(
-        `^Verbatim needs Node.js 20.19 or later, and this is ${major}.*\n$`,
+        `^Verbatim needs Node.js 26.6 or later, and this is ${major}.*\n$`,
       );
       for (const command of [
         'deploy/bin/verbatim --version',
