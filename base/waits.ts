@@ -1,10 +1,11 @@
 /** Waits that end after a time, or when a signal aborts. They leave no timer and no listener. */
 
 /** The part of AbortSignal that waits need. */
-export type CancelSignal = Pick<
-  AbortSignal,
-  'aborted' | 'addEventListener' | 'removeEventListener'
->;
+export type CancelSignal = {
+  readonly aborted: boolean;
+  addEventListener(type: 'abort', listener: () => void, options?: { once: boolean }): void;
+  removeEventListener(type: 'abort', listener: () => void): void;
+};
 
 /**
  * Resolves to true on an event, and to false on timeout or abort. `subscribe` must not call back at

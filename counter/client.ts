@@ -178,7 +178,7 @@ function readAnswers(
     cause = causeOf(path, error);
   });
   socket.on('close', () => onEnd(cause));
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     const message = frames.add(chunk);
     if (message === 'incomplete') return;
     const answer = message === 'invalid' ? undefined : decodeAnswer(message);

@@ -229,7 +229,7 @@ export class ParticipationClient {
     // Loaded only here: it takes a tenth of a second.
     const { Client, FormData } = await import('undici');
     const form = new FormData();
-    if (upload) form.append(upload.name, new Blob([upload.file]), upload.name);
+    if (upload) form.append(upload.name, new Blob([Uint8Array.from(upload.file)]), upload.name);
     const client = new Client(`${this.#tls ? 'https' : 'http'}://${this.address}`, {
       connect: { ...this.#tls, timeout: requestTimeoutMs },
       headersTimeout: requestTimeoutMs,

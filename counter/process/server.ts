@@ -57,7 +57,7 @@ export async function serve({ counters, path, onFailure }: ServerOptions): Promi
     sockets.add(socket);
     socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => socket.destroy());
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       const message = frames.add(chunk);
       const hasUnreadAnswer = unsent.has(socket) || socket.writableLength > 0;
       if (message === 'invalid' || hasUnreadAnswer) socket.destroy();

@@ -38,7 +38,7 @@ type Sodium = {
 
 /**
  * `package.json` names one version of this package. Its addon comes compiled, and one that is built for a later Node ends
- * the process when it is loaded, which no `catch` can prevent. Version 5.3.0 does that on Node 20.
+ * the process when it is loaded, which no `catch` can prevent.
  */
 function loadSodium(): Sodium | undefined {
   try {

@@ -25,7 +25,7 @@ export class VerifierThread<Message, Result> implements Verifier<Message, Result
     this.#idleTimeoutMs = idleTimeoutMs;
     this.#worker = withAllCores(() => new Worker(module));
     this.#worker.on('message', (result: Result) => this.#onMessage(result));
-    this.#worker.on('error', (error) => this.#fail(error));
+    this.#worker.on('error', (error: Error) => this.#fail(error));
     this.ended = new Promise((resolve) =>
       this.#worker.on('exit', (code) => {
         if (!this.isStopped) this.#fail(new Error(`a verifier thread exited with code ${code}`));
@@ -80,7 +80,7 @@ export function serveAsVerifier<Message, Result>(
     const steps = work(message);
     let step = steps.next();
     while (!step.done) step = steps.next();
-    if (step.value !== undefined) port.postMessage(step.value, buffersOf?.(message));
+    if (step.value !== undefined) port.postMessage(step.value, buffersOf?.(message) ?? []);
   });
   port.postMessage('started');
 }

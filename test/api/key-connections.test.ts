@@ -128,7 +128,7 @@ t.test(
           server.write(Uint8Array.of(byte), () => setImmediate(resolve)),
         );
       client
-        .on('data', (bytes) => seen.push(bytes))
+        .on('data', (bytes: Buffer) => seen.push(bytes))
         .pipe(server)
         .pipe(client);
     }).listen(0, '127.0.0.1');

@@ -149,7 +149,7 @@ t.test('chaincode: registers, and writes the value of each transaction', async (
     stream.write(message);
   };
   const receive = async (type: number, ids = ['tx', 'bench']): Promise<Uint8Array> => {
-    const [message] = (await messages.next()).value;
+    const [message] = (await messages.next()).value!;
     t.strictSame([message.getType(), message.getTxid(), message.getChannelId()], [type, ...ids]);
     return message.getPayload_asU8();
   };

@@ -95,7 +95,7 @@ async function serveFake(t: Test, sync: () => void = () => {}) {
 /** The answer to these bytes, or undefined if the server closes the connection. */
 function send(socket: Socket, bytes: Uint8Array): Promise<CounterAnswer | undefined> {
   return new Promise((onEnd) => {
-    socket.once('data', (data) => onEnd(decodeAnswer(data.subarray(4))));
+    socket.once('data', (data: Buffer) => onEnd(decodeAnswer(data.subarray(4))));
     socket.once('close', () => onEnd(undefined)).write(bytes);
   });
 }

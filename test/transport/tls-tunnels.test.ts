@@ -35,7 +35,7 @@ async function startPair(t: Test, isPassed: (isTunnel: boolean) => boolean) {
   const proxy = createServer((client) => {
     client
       .on('error', () => {})
-      .once('data', (first) => {
+      .once('data', (first: Buffer) => {
         if (!isPassed(isTls(first))) return void client.destroy();
         const server = connect(port, '127.0.0.1').on('error', () => client.destroy());
         server.write(first);

@@ -67,7 +67,7 @@ t.test('headers: reads what another implementation encodes', async (t) => {
   const received: unknown[] = [];
   const server = createServer((socket) => {
     socket.on('error', () => {});
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       frames.read(bytes, (frame) => {
         if (frame.type !== frameTypes.headers && frame.type !== frameTypes.continuation)
           return undefined;
