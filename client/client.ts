@@ -20,29 +20,33 @@ import type { Receipt } from '../ledger/verify/receipt.ts';
 import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
 import { formatProof, parseProof } from '../proofs/proof.ts';
 import { type BlockName, encodeBlockName, requirePosition, toDataBytes } from './arguments.ts';
-import type { StreamOptions } from './block-stream.ts';
-import { findOldest, readLatestHeader, readNamedBlock } from './chain-ends.ts';
-import type { VerifiedTransaction } from './chain-verifier.ts';
-import { type DataOptions, DataSubmitter } from './data-submission.ts';
-import { type SubmitOptions, submitEnvelope, submitEnvelopes } from './envelope-submission.ts';
-import { readEvidence } from './evidence-lists.ts';
-import { checkHistory, findPolicy, type HistoryVerdict } from './history-check.ts';
-import { LogReader } from './log-reader.ts';
-import type { ClientOptions } from './options.ts';
-import { type ProvenSubmission, submitAndProve } from './proven-submission.ts';
-import { findByKey, type KeyQuery, type ProvenTransaction, prove } from './prover.ts';
-import { asBytes, Reader } from './reader.ts';
-import { onProblem, parseJson } from './request.ts';
-import { fetchStoredBlocks } from './stored-blocks.ts';
+import { asBytes, Reader } from './ask/reader.ts';
+import type { StreamOptions } from './follow/block-stream.ts';
 import {
   streamBlocks,
   streamHeaders,
   streamTransactions,
   type TransactionStreamOptions,
-} from './streams.ts';
-import { describeBlock } from './transaction-json.ts';
-import { listUnverified, listVerified, type TransactionQuery } from './transaction-lists.ts';
-import { readEnvelope, readHeader, readReceipt, readTransaction } from './verified-reads.ts';
+} from './follow/streams.ts';
+import type { ClientOptions } from './options.ts';
+import { findOldest, readLatestHeader, readNamedBlock } from './read/chain-ends.ts';
+import { readEvidence } from './read/evidence-lists.ts';
+import { checkHistory, findPolicy, type HistoryVerdict } from './read/history-check.ts';
+import { LogReader } from './read/log-reader.ts';
+import { findByKey, type KeyQuery, type ProvenTransaction, prove } from './read/prover.ts';
+import { describeBlock } from './read/transaction-json.ts';
+import { listUnverified, listVerified, type TransactionQuery } from './read/transaction-lists.ts';
+import { readEnvelope, readHeader, readReceipt, readTransaction } from './read/verified-reads.ts';
+import { onProblem, parseJson } from './transport/request.ts';
+import { fetchStoredBlocks } from './transport/stored-blocks.ts';
+import type { VerifiedTransaction } from './verify/chain-verifier.ts';
+import { type DataOptions, DataSubmitter } from './write/data-submission.ts';
+import {
+  type SubmitOptions,
+  submitEnvelope,
+  submitEnvelopes,
+} from './write/envelope-submission.ts';
+import { type ProvenSubmission, submitAndProve } from './write/proven-submission.ts';
 
 /** For the sidecar, which needs whole verified blocks. The package does not export it. */
 export let readerOf: (client: Client) => Reader;

@@ -1,7 +1,7 @@
 /** The options of a `Client`. */
 import type { OperatorRestart } from '../ledger/verify/restarts.ts';
-import type { Trust } from './chain-verifier.ts';
-import type { Fetch } from './request.ts';
+import type { Fetch } from './transport/request.ts';
+import type { Trust } from './verify/chain-verifier.ts';
 
 export type ClientOptions = {
   /** Base URLs, such as `http://127.0.0.1:8001`, tried in this order. */

@@ -10,9 +10,9 @@ import { encodeList, splitList } from '../ledger/envelope.ts';
 import { fromUtf8, toUtf8 } from '../ledger/protobuf.ts';
 import { publicKeyId } from '../ledger/public-key.ts';
 import { anchorBytesMax } from '../ledger/verify/anchor.ts';
-import { createKeyFetch, createKeyIdentity } from './key-connection.ts';
 import { rootOf } from './light/configs.ts';
 import type { ClientOptions } from './options.ts';
+import { createKeyFetch, createKeyIdentity } from './transport/key-connection.ts';
 
 export type PassContent = {
   /** The name of the member that has signed. */

@@ -16,39 +16,43 @@ export type {
   ProblemJson,
   TransactionJson,
 } from '../api/formats/json-types.ts';
-export { AbandonedBlockError } from '../client/abandoned-blocks.ts';
 export type { BlockName } from '../client/arguments.ts';
-export type { AsyncSigner } from '../client/async-signer.ts';
-export { signerFromKeyPair } from '../client/async-signer.ts';
-export type { StreamOptions } from '../client/block-stream.ts';
+export { Client } from '../client/client.ts';
+export { AbandonedBlockError } from '../client/follow/abandoned-blocks.ts';
+export type { StreamOptions } from '../client/follow/block-stream.ts';
+export type { TransactionStreamOptions } from '../client/follow/streams.ts';
+export type { ClientOptions } from '../client/options.ts';
+export { readPass } from '../client/pass.ts';
+export type { HistoryVerdict } from '../client/read/history-check.ts';
+export type { KeyQuery, ProvenTransaction } from '../client/read/prover.ts';
+export type { TransactionQuery } from '../client/read/transaction-lists.ts';
+export type { AsyncSigner } from '../client/sign/async-signer.ts';
+export { signerFromKeyPair } from '../client/sign/async-signer.ts';
+export type {
+  AsyncEnvelopeOptions,
+  DecodedEnvelope,
+  EnvelopeOptions,
+} from '../client/sign/create-envelope.ts';
+export {
+  createEnvelope,
+  createEnvelopeAsync,
+  decodeEnvelope,
+} from '../client/sign/create-envelope.ts';
+export type { Credentials } from '../client/transport/credentials.ts';
+export { createFetch } from '../client/transport/credentials.ts';
+export type { Fetch } from '../client/transport/request.ts';
+export { ProblemError } from '../client/transport/request.ts';
 export type {
   ChainVerdict,
   Trust,
   VerifiedBlock,
   VerifiedHeader,
   VerifiedTransaction,
-} from '../client/chain-verifier.ts';
-export { ChainVerifier } from '../client/chain-verifier.ts';
-export { Client } from '../client/client.ts';
-export type {
-  AsyncEnvelopeOptions,
-  DecodedEnvelope,
-  EnvelopeOptions,
-} from '../client/create-envelope.ts';
-export { createEnvelope, createEnvelopeAsync, decodeEnvelope } from '../client/create-envelope.ts';
-export type { Credentials } from '../client/credentials.ts';
-export { createFetch } from '../client/credentials.ts';
-export type { DataOptions } from '../client/data-submission.ts';
-export type { SubmitOptions } from '../client/envelope-submission.ts';
-export type { HistoryVerdict } from '../client/history-check.ts';
-export type { ClientOptions } from '../client/options.ts';
-export { readPass } from '../client/pass.ts';
-export type { ProvenSubmission } from '../client/proven-submission.ts';
-export type { KeyQuery, ProvenTransaction } from '../client/prover.ts';
-export type { Fetch } from '../client/request.ts';
-export { ProblemError } from '../client/request.ts';
-export type { TransactionStreamOptions } from '../client/streams.ts';
-export type { TransactionQuery } from '../client/transaction-lists.ts';
+} from '../client/verify/chain-verifier.ts';
+export { ChainVerifier } from '../client/verify/chain-verifier.ts';
+export type { DataOptions } from '../client/write/data-submission.ts';
+export type { SubmitOptions } from '../client/write/envelope-submission.ts';
+export type { ProvenSubmission } from '../client/write/proven-submission.ts';
 export {
   generateSigner,
   nodeCrypto as defaultCrypto,

@@ -280,93 +280,179 @@ type TransactionJson = {
 /** Stages of a transaction, in this order. A client chooses for which one to wait. */
 type TransactionStage = 'admitted' | 'decided' | 'certified';
 
-/** A stream has ended, because the orderers' chain lacks the last block that it has yielded. */
-declare class AbandonedBlockError extends Error {
-    readonly name = "AbandonedBlockError";
-    /** The number of that block. Earlier ones may be lost, too: `Client.isInChain` says which. */
-    readonly block: number;
-    constructor(block: number);
-}
-
 /** A number, a hash, `latest`, `oldest`, or a time: the first block of that time or a later one. */
 type BlockName = number | string | Date;
 
-/** Every `Signer` is one, too. */
-type AsyncSigner = {
-    readonly algorithm: KeyAlgorithm;
-    /** PEM of the public key (`PUBLIC KEY`). */
-    readonly publicKeyPem: string;
-    /** ECDSA signs the SHA-256 of the message. Its signature may be in DER or r ‖ s, and may have a high s. */
-    sign(message: Uint8Array): Uint8Array | ArrayBuffer | PromiseLike<Uint8Array | ArrayBuffer>;
-};
-
-type KeyAlgorithm = 'ed25519' | Curve;
-
 /**
- * The interface for hashes and signatures. `crypto/` has three implementations: `node.ts`;
- * `sodium.ts`, the fastest, which orderers use; and `portable.ts`, the reference, which runs in
- * browsers. All accept exactly the same signatures.
+ * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
+ * returns a valid response. The error of a submission that may be ordered nevertheless has the member
+ * `outcome: 'unknown'`.
  */
-type Curve = 'p224' | 'p256' | 'p384' | 'p521';
-
-/** Takes a `CryptoKeyPair` of WebCrypto, for Ed25519 or ECDSA on P-256. The private key need not be extractable. */
-declare function signerFromKeyPair(pair: {
-    readonly publicKey: object;
-    readonly privateKey: object;
-}): Promise<AsyncSigner>;
-
-type StreamOptions = {
-    /** The first block, by number or time. Default: `latest`, the newest one. */
-    readonly from?: number | Date | 'oldest' | 'latest';
+declare class Client {
+    #private;
+    constructor(options: ClientOptions);
+    /** Submits one signed envelope (common.Envelope). With `trust`, the place of a certified one is confirmed. */
+    submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
     /**
-     * The hash of the block before `from`, which must be a number. With it, an application that continues
-     * where it has stopped learns if the chain was restored to an earlier block meanwhile.
+     * Submits signed envelopes in one request. The results are in the same order. Envelopes that an
+     * orderer refuses go to the next one, as with `submit`. With `trust`, an envelope is also a `duplicate` if its creator
+     * has signed the same data with the same nonce before.
      */
-    readonly previousHash?: string;
-    /** The last block; `latest` is the newest one at the start. Without it, the generator follows the chain without end. */
-    readonly until?: number | 'latest';
-    readonly transactions?: 'ids' | 'full' | 'none';
+    submitList(envelopes: readonly Uint8Array[], options?: SubmitOptions): Promise<readonly ItemJson[]>;
     /**
-     * Time without a single byte from an orderer, in ms, after which its stream is closed. Default 40,000. Orderers send a
-     * comment every 15 s, so a smaller value than that drops healthy streams. It is also the time for which an orderer may
-     * keep sending a block that another one has, before that one sends it as well.
+     * Submits data that the orderer wraps in an envelope and signs. Each orderer would create a
+     * different envelope, so the data goes to one that responds, and to the next one only if it was
+     * certainly not accepted. Without an idempotency key it throws after a timeout or a lost connection,
+     * because then the data may have been accepted.
      */
-    readonly stallMs?: number;
+    submitData(content: Uint8Array | string, options?: DataOptions): Promise<TransactionJson>;
     /**
-     * Time, in ms, for which the orderers are asked again while none sends a block or reports that there is no new one.
-     * Default 600,000; until the first response, the `firstRetryMs` of the client.
+     * Signs and submits data, and returns its transaction once that is certified and proved. It needs `trust`. With an
+     * `idempotencyKey`, the call can be repeated at any time: it then returns the first transaction as a `duplicate`, or
+     * throws the ProblemError `idempotency-conflict` if that has other data.
+     */
+    submitAndProve(submission: ProvenSubmission): Promise<ProvenTransaction & {
+        readonly duplicate: boolean;
+    }>;
+    /**
+     * The certified transaction that was submitted with this key, with its data and its proof. It needs `trust`, and throws
+     * the ProblemError `no-such-transaction` if there is none.
+     */
+    findByKey(query: KeyQuery): Promise<ProvenTransaction>;
+    /** Like `findByKey`, for an ID. */
+    prove(id: string): Promise<ProvenTransaction>;
+    /**
+     * With `decode`, a certified transaction has its `data`, `type` and `creator`. In `json`, a number that JavaScript would
+     * round is a string with the submitted digits.
+     */
+    transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson>;
+    /**
+     * Yields the certified transactions that match, by default from the oldest to the newest. With `trust`, they are
+     * taken from verified blocks. Otherwise a faulty one can forge some, and leave some out.
+     */
+    transactions(query?: TransactionQuery): AsyncGenerator<ListedTransactionJson, void, void>;
+    envelope(id: string): Promise<Uint8Array>;
+    /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
+    receipt(id: string): Promise<Receipt>;
+    /**
+     * The proof of a certified transaction, which discloses no other one (c2sp.org/tlog-proof). With `trust`, an
+     * invalid proof counts as a failed request. `verifyProof` checks it offline. With `envelope: false`, the proof lacks
+     * the envelope, for tools that cannot read long lines.
+     */
+    proof(id: string, options?: {
+        readonly envelope?: boolean;
+    }): Promise<string>;
+    /** The size and root of the transparency log, cosigned by a quorum. With `trust`, it is verified. */
+    checkpoint(): Promise<string>;
+    /**
+     * The keys and the quorum that verify proofs and checkpoints (c2sp.org/tlog-policy). It needs `trust`, and is
+     * derived from block 0 and the config blocks. With `block`, it is the policy that was in force after that block.
+     */
+    policy(block?: number): Promise<string>;
+    /**
+     * A verified checkpoint, as the body of `add-checkpoint` for a witness (c2sp.org/tlog-witness). It needs `trust`.
+     * `oldSize`: that of the last checkpoint that the witness has cosigned, or 0.
+     */
+    witnessRequest(oldSize: number): Promise<string>;
+    /** The anchor of the config in force, for the next `trust`, and the restarts on which all verified answers rest. */
+    anchor(): Promise<Restarted & {
+        readonly anchor: Uint8Array;
+    }>;
+    /**
+     * Checks that today's chain extends an earlier result of `checkpoint`, or still has the transaction of a `proof`. It
+     * needs `trust`. The `policy` that was kept with the file shows that it is genuine, if a restore has lost its keys.
+     */
+    verifySince(checkpointOrProof: string, policy?: string): Promise<HistoryVerdict>;
+    /** The policy of this chain under which a file is valid. It needs `trust`. If there is none, the error has a `reason`. */
+    policyFor(checkpointOrProof: string): Promise<string>;
+    /**
+     * True if the chain still has the block of this `position` of a transaction. After an AbandonedBlockError, a follower
+     * undoes its transactions back to the newest one for which that holds. With `trust`, the answer is verified.
+     */
+    isInChain(position: string): Promise<boolean>;
+    /**
+     * Proof of orderers that signed contradictory messages, from all orderers that respond. With `trust`, each
+     * item is verified. Otherwise a faulty orderer can add false ones: check each with `verbatim verify evidence`.
+     */
+    evidence(): Promise<Evidence[]>;
+    /** With `none` and without `trust`, the orderer does not read the block. */
+    block(name: BlockName, transactions?: StreamOptions['transactions']): Promise<BlockJson>;
+    /** Header and certificate of a block. */
+    header(name: BlockName): Promise<HeaderJson>;
+    /** The block as stored: common.Block. `ChainVerifier` verifies it. */
+    blockBytes(name: BlockName): Promise<Uint8Array>;
+    /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
+    storedBlocks(from: number): Promise<Uint8Array[]>;
+    /**
+     * Yields blocks in order without gaps, then new ones as they are certified. Continues at another
+     * orderer when a stream ends or stalls, and after a pause when none responds. With `trust`, it
+     * verifies each block, and for that reads the envelopes, whatever `transactions` says.
+     */
+    blocks(options?: StreamOptions): AsyncGenerator<BlockJson, void, void>;
+    /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
+    headers(options?: Omit<StreamOptions, 'transactions'>): AsyncGenerator<HeaderEventJson, void, void>;
+    /**
+     * Yields the transactions of verified blocks in order, then new ones. It needs the option `trust`. An
+     * application that stores the `position` of a transaction with its effects processes each one once.
+     * Throws an AbandonedBlockError if the chain no longer has the block of the position.
+     */
+    transactionStream(options?: TransactionStreamOptions): AsyncGenerator<VerifiedTransaction, void, void>;
+    /** What one orderer says about its chain. It is not verified, even with `trust`; `header('latest')` is. */
+    chain(): Promise<ChainJson>;
+    /** What one orderer says about itself and the others. It is not verified, even with `trust`. */
+    cluster(): Promise<ClusterJson>;
+}
+
+type ClientOptions = {
+    /** Base URLs, such as `http://127.0.0.1:8001`, tried in this order. */
+    readonly orderers: readonly string[];
+    /** Default: the orderers' default channel. */
+    readonly channel?: string;
+    /**
+     * Time without a response, in ms, after which the request is also sent to the next orderer. The
+     * first response wins, whichever orderer sends it. Default 2,000.
+     */
+    readonly silenceMs?: number;
+    /**
+     * Time, in ms, for which a request is repeated while all orderers are unreachable, restarting or
+     * overloaded. Default 30,000. With 0, each orderer is tried once. For a list, the time begins anew whenever
+     * a part of it is accepted. Two minutes after its end, and after the `timeoutSeconds` of a submission, a request fails
+     * whatever an orderer is still sending.
      */
     readonly retryMs?: number;
+    /** The same until an orderer has responded for the first time. Default: `retryMs`. */
+    readonly firstRetryMs?: number;
+    /** A bearer token, for orderers with access control. Each of `orderers` gets it. */
+    readonly token?: string | undefined;
+    /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
+    readonly fetch?: Fetch | undefined;
+    /** Credentials that only one orderer gets, by its URL in `orderers`. There they replace `token` and `fetch`. */
+    readonly credentials?: Readonly<Record<string, Pick<ClientOptions, 'token' | 'fetch'>>> | undefined;
+    /** The trusted block 0. With it, blocks, transactions, receipts and proofs are verified before they are returned. */
+    readonly trust?: Trust;
+    /**
+     * With `trust`, called once for each restart after the trusted block, before the first answer that rests on it. The
+     * signers of a restart can make up all that follows, so an application should compare them with the restarts that it knows of.
+     */
+    readonly onRestart?: ((restart: OperatorRestart) => void) | undefined;
+    /**
+     * Some answers rest on the word of several orderers, such as which block is the `latest`. If too few confirm one, the call
+     * fails. With this option, it calls this function with the reason instead, and returns what it has.
+     */
+    readonly onDoubt?: ((why: string) => void) | undefined;
+    /** With `trust`, `oldest` is a block that enough orderers have. With this option, it is that of the first one if that is older. */
+    readonly isFirstArchive?: boolean;
+};
+
+/** The part of `fetch` that the client uses. */
+type Fetch = (url: string, init: FetchInit) => Promise<Response>;
+
+type FetchInit = {
+    readonly method?: string;
+    readonly headers?: Readonly<Record<string, string>>;
+    readonly body?: Uint8Array;
     readonly signal?: AbortSignal;
 };
-
-type ChainVerdict<Verified> = ({
-    readonly ok: true;
-} & Verified) | Rejected;
-
-/** `reason` is for programs, and `why` for people. */
-type Rejected = {
-    readonly ok: false;
-    readonly reason: Reason;
-    readonly why: string;
-};
-
-/**
- * These four say that the file is genuine:
- * - `other-members`: it is signed under another config than the one that the verifier was given.
- * - `incomplete`: it lacks signatures that the policy demands, or its envelope.
- * - `abandoned`: a restart has replaced the history that it belongs to.
- * - `replaced`: the chain has another history, and no restart explains that.
- *
- * With these four, anybody may have written it:
- * - `forged`: it is well-formed, but a signature or a hash is false.
- * - `damaged`: it cannot be read, or the policy or anchor cannot.
- * - `other-chain`: it names another network, channel or log.
- * - `unproven`: the verifier lacks the evidence for any other reason, as when it does not know the signers.
- */
-type Reason = (typeof reasons)[number];
-
-declare const reasons: readonly ['other-members', 'incomplete', 'abandoned', 'replaced', 'forged', 'damaged', 'other-chain', 'unproven'];
 
 /** `genesis`: block 0 in stored form, or the file of an anchor, from a source that the application trusts. */
 type Trust = {
@@ -419,6 +505,15 @@ interface VerificationKey {
     verify(message: Uint8Array, signature: Uint8Array): boolean;
 }
 
+type KeyAlgorithm = 'ed25519' | Curve;
+
+/**
+ * The interface for hashes and signatures. `crypto/` has three implementations: `node.ts`;
+ * `sodium.ts`, the fastest, which orderers use; and `portable.ts`, the reference, which runs in
+ * browsers. All accept exactly the same signatures.
+ */
+type Curve = 'p224' | 'p256' | 'p384' | 'p521';
+
 /** The algorithms of X.509 certificates. */
 interface CertificateCrypto {
     /** The hash of the concatenated parts. */
@@ -440,28 +535,296 @@ interface CertificateKey extends VerificationKey {
     verifyWith(hash: HashAlgorithm, message: Uint8Array, signature: Uint8Array): boolean;
 }
 
-type VerifiedBlock = VerifiedHeader & {
-    readonly transactions: readonly VerifiedTransaction[];
-};
-
-type VerifiedHeader = Restarted & {
-    readonly number: number;
-    readonly hash: string;
-    /** The agreed time, as that of a transaction. */
-    readonly time: string | null;
-};
-
-/** The restarts after the root of trust, oldest first. The list is absent if there is none. */
-type Restarted = {
-    readonly restarts?: readonly OperatorRestart[];
-};
-
 type OperatorRestart = {
     readonly block: number;
     /** The names of members or administrators. */
     readonly signers: readonly string[];
     /** The ids of the orderers that it has added, or given another key. */
     readonly newOrderers: readonly number[];
+};
+
+type SubmitOptions = {
+    /** Default `certified`. With `trust`, `decided` waits for the certificate too, because nothing else proves a place. */
+    readonly wait?: TransactionStage;
+    /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
+    readonly timeoutSeconds?: number;
+    readonly signal?: AbortSignal;
+};
+
+type DataOptions = SubmitOptions & {
+    /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
+    readonly idempotencyKey?: string;
+};
+
+type ProvenSubmission = Pick<EnvelopeOptions, 'data' | 'idempotencyKey' | 'msp' | 'certificate'> & {
+    /** Without one, an orderer signs, as with `submitData`. */
+    readonly signer?: AsyncSigner | undefined;
+    /** Time to wait for the certificate: 0 to 120, default 30. */
+    readonly timeoutSeconds?: number;
+    readonly signal?: AbortSignal;
+};
+
+type EnvelopeOptions = {
+    readonly channel: string;
+    /** MSP id, the organisation of the key. Default `ClientMSP`, as in a local network. */
+    readonly msp?: string;
+    /**
+     * The certificate of the key, in PEM, for channels under Hyperledger Fabric's rules. By default, the
+     * public key is the identity.
+     */
+    readonly certificate?: string;
+    readonly signer: Signer;
+    /** A text is encoded as UTF-8. */
+    readonly data: Uint8Array | string;
+    /** Default: 24 random bytes. Of the envelopes with one creator and one nonce, only the first is ordered. */
+    readonly nonce?: Uint8Array | undefined;
+    /**
+     * The application's name for this transaction, such as an order number, from which the nonce is derived. So it is
+     * ordered once for this signer, and `Client.findByKey` finds it.
+     */
+    readonly idempotencyKey?: string | undefined;
+};
+
+/** A signing key. */
+interface Signer {
+    /** Only identities of Fabric's organisations may have others than `ed25519` and `p256`. */
+    readonly algorithm: KeyAlgorithm;
+    /** PEM of the public key (`PUBLIC KEY`). */
+    readonly publicKeyPem: string;
+    sign(message: Uint8Array): Uint8Array;
+}
+
+/** Every `Signer` is one, too. */
+type AsyncSigner = {
+    readonly algorithm: KeyAlgorithm;
+    /** PEM of the public key (`PUBLIC KEY`). */
+    readonly publicKeyPem: string;
+    /** ECDSA signs the SHA-256 of the message. Its signature may be in DER or r ‖ s, and may have a high s. */
+    sign(message: Uint8Array): Uint8Array | ArrayBuffer | PromiseLike<Uint8Array | ArrayBuffer>;
+};
+
+type ProvenTransaction = DecodedEnvelope & {
+    readonly block: number;
+    readonly index: number;
+    /** The agreed time of the block, in RFC 3339. Null in block 0 and in blocks of Fabric's own orderers. */
+    readonly time: string | null;
+    readonly envelope: Uint8Array;
+    /** For `verifyProof`. Absent if the transparency log does not cover the transaction. */
+    readonly proof?: string;
+    /** For `verifyReceipt`, in place of `proof`. It discloses the whole block. */
+    readonly receipt?: Receipt;
+};
+
+type DecodedEnvelope = {
+    readonly id: string;
+    /** A name of common.HeaderType, such as `MESSAGE` or `CONFIG`. */
+    readonly type: string;
+    /** Not authenticated in a channel with `writers=anyone`, where the signatures of clients are not verified. */
+    readonly creator: CreatorJson;
+    readonly data: Uint8Array;
+};
+
+/**
+ * A receipt as JSON. Hashes and IDs are lowercase hex, other bytes base64, block numbers decimal
+ * strings.
+ */
+type Receipt = {
+    readonly version: 1;
+    readonly channel: ChannelId;
+    readonly genesisHash: Digest;
+    readonly id: Digest;
+    readonly envelope: string;
+    readonly index: number;
+    readonly header: {
+        readonly number: string;
+        readonly previousHash: string;
+        readonly dataHash: Digest;
+    };
+    readonly metadataValue: string;
+    readonly signatures: readonly {
+        readonly consenter: number;
+        readonly identifierHeader: string;
+        readonly signature: string;
+    }[];
+    readonly inclusion: {
+        readonly kind: 'data';
+        readonly envelopes: readonly string[];
+    };
+    readonly members: {
+        /** Number of the config block whose consenters signed. */
+        readonly configBlock: string;
+        /**
+         * All config blocks after block 0, up to and including `configBlock`. They connect the
+         * consenters of block 0 to the signers.
+         */
+        readonly blocks: readonly string[];
+    };
+};
+
+/** The name of a channel. Each channel has a chain of its own. */
+type ChannelId = string;
+
+/** A SHA-256 value as 64 lowercase hex digits: compares with `===`, keys a Map, prints well. */
+type Digest = string;
+
+/** Without `signer` and `certificate`, the query is for data that an orderer has signed. */
+type KeyQuery = {
+    readonly idempotencyKey: string;
+    /** The writer that has signed. Only its public key is needed. */
+    readonly signer?: {
+        readonly publicKeyPem: string;
+    } | undefined;
+    readonly certificate?: string | undefined;
+    readonly msp?: string | undefined;
+    /** The name of the client for which an orderer has signed, or '' for one without credentials. Default: this client. */
+    readonly client?: string | undefined;
+    /** The position of the item in its list, or of the file among those of `verbatim submit`. Default 0. */
+    readonly index?: number | undefined;
+    /** The line of `verbatim submit --lines`, from 1. */
+    readonly line?: number | undefined;
+};
+
+type TransactionQuery = {
+    /** A fingerprint in hex, or an MSP id. Only the blocks of this creator are read. */
+    readonly creator?: string | undefined;
+    /** A name of common.HeaderType, such as `MESSAGE`. */
+    readonly type?: string | undefined;
+    /** The first block, by number or time. Default: `oldest`, or `latest` in descending order. */
+    readonly from?: BlockName | undefined;
+    /** The last block, by number or time. Default: the end of the chain. */
+    readonly until?: BlockName | undefined;
+    /** `desc` begins with the newest transaction. Default: `asc`. */
+    readonly order?: 'asc' | 'desc' | undefined;
+    /** With it, each transaction has its `data`. In `json`, a number that JavaScript would round is a string. */
+    readonly decode?: Decoding | undefined;
+    readonly signal?: AbortSignal;
+};
+
+type Decoding = 'base64' | 'text' | 'json';
+
+/** The restarts after the root of trust, oldest first. The list is absent if there is none. */
+type Restarted = {
+    readonly restarts?: readonly OperatorRestart[];
+};
+
+/**
+ * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions. Only the
+ * verdict on a proof has a `place`.
+ *
+ * `isReplaced` is true if the chain lacks what the file states, and the file may be genuine. Only `reason` says whether it
+ * is. `restartBlocks` are the restarts that may have abandoned its history.
+ */
+type HistoryVerdict = (Restarted & {
+    readonly ok: true;
+    readonly checkpoint: string;
+    readonly size: number;
+    readonly earlierSize: number;
+    readonly place?: Place;
+}) | (Rejected & {
+    readonly isReplaced: boolean;
+    readonly restartBlocks?: readonly number[];
+});
+
+/** Position of an envelope: the block's number, and the envelope's index in the block. */
+type Place = {
+    readonly block: BlockNumber;
+    readonly index: number;
+};
+
+/**
+ * Position of a block in the chain; block 0 is the genesis block. A safe integer; u64 on the wire.
+ */
+type BlockNumber = number;
+
+/** `reason` is for programs, and `why` for people. */
+type Rejected = {
+    readonly ok: false;
+    readonly reason: Reason;
+    readonly why: string;
+};
+
+/**
+ * These four say that the file is genuine:
+ * - `other-members`: it is signed under another config than the one that the verifier was given.
+ * - `incomplete`: it lacks signatures that the policy demands, or its envelope.
+ * - `abandoned`: a restart has replaced the history that it belongs to.
+ * - `replaced`: the chain has another history, and no restart explains that.
+ *
+ * With these four, anybody may have written it:
+ * - `forged`: it is well-formed, but a signature or a hash is false.
+ * - `damaged`: it cannot be read, or the policy or anchor cannot.
+ * - `other-chain`: it names another network, channel or log.
+ * - `unproven`: the verifier lacks the evidence for any other reason, as when it does not know the signers.
+ */
+type Reason = (typeof reasons)[number];
+
+declare const reasons: readonly ['other-members', 'incomplete', 'abandoned', 'replaced', 'forged', 'damaged', 'other-chain', 'unproven'];
+
+/** Evidence as JSON. Bytes are in base64. */
+type Evidence = {
+    readonly version: 1;
+    /** ID of the consenter that signed both statements, or whose counter did. */
+    readonly consenter: number;
+    readonly kind: StatementKind;
+    readonly statements: readonly {
+        readonly signed: string;
+        readonly signature: string;
+    }[];
+    readonly members: {
+        /** Number of the config block that was in force. */
+        readonly configBlock: string;
+        /** All config blocks after block 0, up to and including `configBlock`. */
+        readonly blocks: readonly string[];
+    };
+};
+
+type StatementKind = keyof typeof subjectBytes | 'block' | 'report';
+
+/**
+ * Length of the subject of each kind of statement, in bytes: what the statement is about. The rest
+ * of the statement is its content.
+ */
+declare const subjectBytes: {
+    readonly checkpoint: 8;
+    readonly 'view-change': 8;
+    readonly 'new-view': 4;
+    readonly batch: 16;
+};
+
+type StreamOptions = {
+    /** The first block, by number or time. Default: `latest`, the newest one. */
+    readonly from?: number | Date | 'oldest' | 'latest';
+    /**
+     * The hash of the block before `from`, which must be a number. With it, an application that continues
+     * where it has stopped learns if the chain was restored to an earlier block meanwhile.
+     */
+    readonly previousHash?: string;
+    /** The last block; `latest` is the newest one at the start. Without it, the generator follows the chain without end. */
+    readonly until?: number | 'latest';
+    readonly transactions?: 'ids' | 'full' | 'none';
+    /**
+     * Time without a single byte from an orderer, in ms, after which its stream is closed. Default 40,000. Orderers send a
+     * comment every 15 s, so a smaller value than that drops healthy streams. It is also the time for which an orderer may
+     * keep sending a block that another one has, before that one sends it as well.
+     */
+    readonly stallMs?: number;
+    /**
+     * Time, in ms, for which the orderers are asked again while none sends a block or reports that there is no new one.
+     * Default 600,000; until the first response, the `firstRetryMs` of the client.
+     */
+    readonly retryMs?: number;
+    readonly signal?: AbortSignal;
+};
+
+type TransactionStreamOptions = Pick<StreamOptions, 'until' | 'stallMs' | 'retryMs' | 'signal'> & {
+    /** The `position` of the last transaction that the application has processed, if there is one. */
+    readonly position?: string | null | undefined;
+    /** The first block, by number or time, if there is no `position`. Default: `oldest`. */
+    readonly from?: StreamOptions['from'] | undefined;
+    /** A fingerprint in hex, or an MSP id. The client reads all blocks, so no orderer can hide a match. */
+    readonly creator?: string | undefined;
+    /** A name of common.HeaderType. `MESSAGE` leaves out the config transactions. */
+    readonly type?: string | undefined;
 };
 
 /** A transaction of a verified block. */
@@ -478,6 +841,77 @@ type VerifiedTransaction = Restarted & {
     readonly index: number;
     /** With this text, `transactionStream` continues after this transaction. */
     readonly position: string;
+};
+
+/** A stream has ended, because the orderers' chain lacks the last block that it has yielded. */
+declare class AbandonedBlockError extends Error {
+    readonly name = "AbandonedBlockError";
+    /** The number of that block. Earlier ones may be lost, too: `Client.isInChain` says which. */
+    readonly block: number;
+    constructor(block: number);
+}
+
+/** The options of a `Client` that verifies, from the content of a file of `verbatim get pass`. Throws a TypeError if that has expired. */
+declare function readPass(file: string | Uint8Array): ClientOptions;
+
+/** Takes a `CryptoKeyPair` of WebCrypto, for Ed25519 or ECDSA on P-256. The private key need not be extractable. */
+declare function signerFromKeyPair(pair: {
+    readonly publicKey: object;
+    readonly privateKey: object;
+}): Promise<AsyncSigner>;
+
+type AsyncEnvelopeOptions = Omit<EnvelopeOptions, 'signer'> & {
+    readonly signer: AsyncSigner;
+};
+
+/**
+ * Returns a signed envelope (common.Envelope) for `Client.submit`. By default each has a new nonce, so the same
+ * data twice is two transactions. To repeat a submission, send the same envelope again.
+ */
+declare function createEnvelope(options: EnvelopeOptions): Uint8Array;
+
+/** Like `createEnvelope`, for a signer that may be asynchronous, such as WebCrypto or a key service. */
+declare function createEnvelopeAsync(options: AsyncEnvelopeOptions): Promise<Uint8Array>;
+
+/** Reads an envelope, such as that of a verified proof. It verifies nothing, and throws if the bytes are no envelope. */
+declare function decodeEnvelope(envelope: Uint8Array): DecodedEnvelope;
+
+/** Certificates and keys are in PEM format. */
+type Credentials = {
+    readonly token?: string | undefined;
+    /** The CAs of the orderers' certificates. Default: those that Node trusts. */
+    readonly ca?: string | undefined;
+    /** A client certificate, and its key. */
+    readonly certificate?: string | undefined;
+    readonly key?: string | undefined;
+};
+
+/** Returns `fetch` with these credentials, for the option `fetch` of a `Client`. */
+declare function createFetch(credentials: Credentials): Fetch;
+
+/** The orderer rejected the request. `/problems/{code}` on any orderer explains the code. */
+declare class ProblemError extends Error {
+    readonly name = "ProblemError";
+    readonly code: string;
+    readonly problem: ProblemJson;
+    /** Time after which the orderer may accept the same request. */
+    readonly retryAfterMs: number | undefined;
+    constructor(problem: ProblemJson, retryAfterMs?: number);
+}
+
+type ChainVerdict<Verified> = ({
+    readonly ok: true;
+} & Verified) | Rejected;
+
+type VerifiedBlock = VerifiedHeader & {
+    readonly transactions: readonly VerifiedTransaction[];
+};
+
+type VerifiedHeader = Restarted & {
+    readonly number: number;
+    readonly hash: string;
+    /** The agreed time, as that of a transaction. */
+    readonly time: string | null;
 };
 
 /**
@@ -549,9 +983,6 @@ type FabricRules = {
     readonly kind: 'fabric';
     readonly fabricConfig: Uint8Array;
 };
-
-/** The name of a channel. Each channel has a chain of its own. */
-type ChannelId = string;
 
 type Consenter = {
     /**
@@ -730,437 +1161,6 @@ type ListedChannel = {
     readonly name: string;
     readonly genesis: Uint8Array;
 };
-
-/**
- * Position of a block in the chain; block 0 is the genesis block. A safe integer; u64 on the wire.
- */
-type BlockNumber = number;
-
-/**
- * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
- * returns a valid response. The error of a submission that may be ordered nevertheless has the member
- * `outcome: 'unknown'`.
- */
-declare class Client {
-    #private;
-    constructor(options: ClientOptions);
-    /** Submits one signed envelope (common.Envelope). With `trust`, the place of a certified one is confirmed. */
-    submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
-    /**
-     * Submits signed envelopes in one request. The results are in the same order. Envelopes that an
-     * orderer refuses go to the next one, as with `submit`. With `trust`, an envelope is also a `duplicate` if its creator
-     * has signed the same data with the same nonce before.
-     */
-    submitList(envelopes: readonly Uint8Array[], options?: SubmitOptions): Promise<readonly ItemJson[]>;
-    /**
-     * Submits data that the orderer wraps in an envelope and signs. Each orderer would create a
-     * different envelope, so the data goes to one that responds, and to the next one only if it was
-     * certainly not accepted. Without an idempotency key it throws after a timeout or a lost connection,
-     * because then the data may have been accepted.
-     */
-    submitData(content: Uint8Array | string, options?: DataOptions): Promise<TransactionJson>;
-    /**
-     * Signs and submits data, and returns its transaction once that is certified and proved. It needs `trust`. With an
-     * `idempotencyKey`, the call can be repeated at any time: it then returns the first transaction as a `duplicate`, or
-     * throws the ProblemError `idempotency-conflict` if that has other data.
-     */
-    submitAndProve(submission: ProvenSubmission): Promise<ProvenTransaction & {
-        readonly duplicate: boolean;
-    }>;
-    /**
-     * The certified transaction that was submitted with this key, with its data and its proof. It needs `trust`, and throws
-     * the ProblemError `no-such-transaction` if there is none.
-     */
-    findByKey(query: KeyQuery): Promise<ProvenTransaction>;
-    /** Like `findByKey`, for an ID. */
-    prove(id: string): Promise<ProvenTransaction>;
-    /**
-     * With `decode`, a certified transaction has its `data`, `type` and `creator`. In `json`, a number that JavaScript would
-     * round is a string with the submitted digits.
-     */
-    transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson>;
-    /**
-     * Yields the certified transactions that match, by default from the oldest to the newest. With `trust`, they are
-     * taken from verified blocks. Otherwise a faulty one can forge some, and leave some out.
-     */
-    transactions(query?: TransactionQuery): AsyncGenerator<ListedTransactionJson, void, void>;
-    envelope(id: string): Promise<Uint8Array>;
-    /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
-    receipt(id: string): Promise<Receipt>;
-    /**
-     * The proof of a certified transaction, which discloses no other one (c2sp.org/tlog-proof). With `trust`, an
-     * invalid proof counts as a failed request. `verifyProof` checks it offline. With `envelope: false`, the proof lacks
-     * the envelope, for tools that cannot read long lines.
-     */
-    proof(id: string, options?: {
-        readonly envelope?: boolean;
-    }): Promise<string>;
-    /** The size and root of the transparency log, cosigned by a quorum. With `trust`, it is verified. */
-    checkpoint(): Promise<string>;
-    /**
-     * The keys and the quorum that verify proofs and checkpoints (c2sp.org/tlog-policy). It needs `trust`, and is
-     * derived from block 0 and the config blocks. With `block`, it is the policy that was in force after that block.
-     */
-    policy(block?: number): Promise<string>;
-    /**
-     * A verified checkpoint, as the body of `add-checkpoint` for a witness (c2sp.org/tlog-witness). It needs `trust`.
-     * `oldSize`: that of the last checkpoint that the witness has cosigned, or 0.
-     */
-    witnessRequest(oldSize: number): Promise<string>;
-    /** The anchor of the config in force, for the next `trust`, and the restarts on which all verified answers rest. */
-    anchor(): Promise<Restarted & {
-        readonly anchor: Uint8Array;
-    }>;
-    /**
-     * Checks that today's chain extends an earlier result of `checkpoint`, or still has the transaction of a `proof`. It
-     * needs `trust`. The `policy` that was kept with the file shows that it is genuine, if a restore has lost its keys.
-     */
-    verifySince(checkpointOrProof: string, policy?: string): Promise<HistoryVerdict>;
-    /** The policy of this chain under which a file is valid. It needs `trust`. If there is none, the error has a `reason`. */
-    policyFor(checkpointOrProof: string): Promise<string>;
-    /**
-     * True if the chain still has the block of this `position` of a transaction. After an AbandonedBlockError, a follower
-     * undoes its transactions back to the newest one for which that holds. With `trust`, the answer is verified.
-     */
-    isInChain(position: string): Promise<boolean>;
-    /**
-     * Proof of orderers that signed contradictory messages, from all orderers that respond. With `trust`, each
-     * item is verified. Otherwise a faulty orderer can add false ones: check each with `verbatim verify evidence`.
-     */
-    evidence(): Promise<Evidence[]>;
-    /** With `none` and without `trust`, the orderer does not read the block. */
-    block(name: BlockName, transactions?: StreamOptions['transactions']): Promise<BlockJson>;
-    /** Header and certificate of a block. */
-    header(name: BlockName): Promise<HeaderJson>;
-    /** The block as stored: common.Block. `ChainVerifier` verifies it. */
-    blockBytes(name: BlockName): Promise<Uint8Array>;
-    /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
-    storedBlocks(from: number): Promise<Uint8Array[]>;
-    /**
-     * Yields blocks in order without gaps, then new ones as they are certified. Continues at another
-     * orderer when a stream ends or stalls, and after a pause when none responds. With `trust`, it
-     * verifies each block, and for that reads the envelopes, whatever `transactions` says.
-     */
-    blocks(options?: StreamOptions): AsyncGenerator<BlockJson, void, void>;
-    /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
-    headers(options?: Omit<StreamOptions, 'transactions'>): AsyncGenerator<HeaderEventJson, void, void>;
-    /**
-     * Yields the transactions of verified blocks in order, then new ones. It needs the option `trust`. An
-     * application that stores the `position` of a transaction with its effects processes each one once.
-     * Throws an AbandonedBlockError if the chain no longer has the block of the position.
-     */
-    transactionStream(options?: TransactionStreamOptions): AsyncGenerator<VerifiedTransaction, void, void>;
-    /** What one orderer says about its chain. It is not verified, even with `trust`; `header('latest')` is. */
-    chain(): Promise<ChainJson>;
-    /** What one orderer says about itself and the others. It is not verified, even with `trust`. */
-    cluster(): Promise<ClusterJson>;
-}
-
-type ClientOptions = {
-    /** Base URLs, such as `http://127.0.0.1:8001`, tried in this order. */
-    readonly orderers: readonly string[];
-    /** Default: the orderers' default channel. */
-    readonly channel?: string;
-    /**
-     * Time without a response, in ms, after which the request is also sent to the next orderer. The
-     * first response wins, whichever orderer sends it. Default 2,000.
-     */
-    readonly silenceMs?: number;
-    /**
-     * Time, in ms, for which a request is repeated while all orderers are unreachable, restarting or
-     * overloaded. Default 30,000. With 0, each orderer is tried once. For a list, the time begins anew whenever
-     * a part of it is accepted. Two minutes after its end, and after the `timeoutSeconds` of a submission, a request fails
-     * whatever an orderer is still sending.
-     */
-    readonly retryMs?: number;
-    /** The same until an orderer has responded for the first time. Default: `retryMs`. */
-    readonly firstRetryMs?: number;
-    /** A bearer token, for orderers with access control. Each of `orderers` gets it. */
-    readonly token?: string | undefined;
-    /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
-    readonly fetch?: Fetch | undefined;
-    /** Credentials that only one orderer gets, by its URL in `orderers`. There they replace `token` and `fetch`. */
-    readonly credentials?: Readonly<Record<string, Pick<ClientOptions, 'token' | 'fetch'>>> | undefined;
-    /** The trusted block 0. With it, blocks, transactions, receipts and proofs are verified before they are returned. */
-    readonly trust?: Trust;
-    /**
-     * With `trust`, called once for each restart after the trusted block, before the first answer that rests on it. The
-     * signers of a restart can make up all that follows, so an application should compare them with the restarts that it knows of.
-     */
-    readonly onRestart?: ((restart: OperatorRestart) => void) | undefined;
-    /**
-     * Some answers rest on the word of several orderers, such as which block is the `latest`. If too few confirm one, the call
-     * fails. With this option, it calls this function with the reason instead, and returns what it has.
-     */
-    readonly onDoubt?: ((why: string) => void) | undefined;
-    /** With `trust`, `oldest` is a block that enough orderers have. With this option, it is that of the first one if that is older. */
-    readonly isFirstArchive?: boolean;
-};
-
-/** The part of `fetch` that the client uses. */
-type Fetch = (url: string, init: FetchInit) => Promise<Response>;
-
-type FetchInit = {
-    readonly method?: string;
-    readonly headers?: Readonly<Record<string, string>>;
-    readonly body?: Uint8Array;
-    readonly signal?: AbortSignal;
-};
-
-type SubmitOptions = {
-    /** Default `certified`. With `trust`, `decided` waits for the certificate too, because nothing else proves a place. */
-    readonly wait?: TransactionStage;
-    /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
-    readonly timeoutSeconds?: number;
-    readonly signal?: AbortSignal;
-};
-
-type DataOptions = SubmitOptions & {
-    /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
-    readonly idempotencyKey?: string;
-};
-
-type ProvenSubmission = Pick<EnvelopeOptions, 'data' | 'idempotencyKey' | 'msp' | 'certificate'> & {
-    /** Without one, an orderer signs, as with `submitData`. */
-    readonly signer?: AsyncSigner | undefined;
-    /** Time to wait for the certificate: 0 to 120, default 30. */
-    readonly timeoutSeconds?: number;
-    readonly signal?: AbortSignal;
-};
-
-type EnvelopeOptions = {
-    readonly channel: string;
-    /** MSP id, the organisation of the key. Default `ClientMSP`, as in a local network. */
-    readonly msp?: string;
-    /**
-     * The certificate of the key, in PEM, for channels under Hyperledger Fabric's rules. By default, the
-     * public key is the identity.
-     */
-    readonly certificate?: string;
-    readonly signer: Signer;
-    /** A text is encoded as UTF-8. */
-    readonly data: Uint8Array | string;
-    /** Default: 24 random bytes. Of the envelopes with one creator and one nonce, only the first is ordered. */
-    readonly nonce?: Uint8Array | undefined;
-    /**
-     * The application's name for this transaction, such as an order number, from which the nonce is derived. So it is
-     * ordered once for this signer, and `Client.findByKey` finds it.
-     */
-    readonly idempotencyKey?: string | undefined;
-};
-
-/** A signing key. */
-interface Signer {
-    /** Only identities of Fabric's organisations may have others than `ed25519` and `p256`. */
-    readonly algorithm: KeyAlgorithm;
-    /** PEM of the public key (`PUBLIC KEY`). */
-    readonly publicKeyPem: string;
-    sign(message: Uint8Array): Uint8Array;
-}
-
-type ProvenTransaction = DecodedEnvelope & {
-    readonly block: number;
-    readonly index: number;
-    /** The agreed time of the block, in RFC 3339. Null in block 0 and in blocks of Fabric's own orderers. */
-    readonly time: string | null;
-    readonly envelope: Uint8Array;
-    /** For `verifyProof`. Absent if the transparency log does not cover the transaction. */
-    readonly proof?: string;
-    /** For `verifyReceipt`, in place of `proof`. It discloses the whole block. */
-    readonly receipt?: Receipt;
-};
-
-type DecodedEnvelope = {
-    readonly id: string;
-    /** A name of common.HeaderType, such as `MESSAGE` or `CONFIG`. */
-    readonly type: string;
-    /** Not authenticated in a channel with `writers=anyone`, where the signatures of clients are not verified. */
-    readonly creator: CreatorJson;
-    readonly data: Uint8Array;
-};
-
-/**
- * A receipt as JSON. Hashes and IDs are lowercase hex, other bytes base64, block numbers decimal
- * strings.
- */
-type Receipt = {
-    readonly version: 1;
-    readonly channel: ChannelId;
-    readonly genesisHash: Digest;
-    readonly id: Digest;
-    readonly envelope: string;
-    readonly index: number;
-    readonly header: {
-        readonly number: string;
-        readonly previousHash: string;
-        readonly dataHash: Digest;
-    };
-    readonly metadataValue: string;
-    readonly signatures: readonly {
-        readonly consenter: number;
-        readonly identifierHeader: string;
-        readonly signature: string;
-    }[];
-    readonly inclusion: {
-        readonly kind: 'data';
-        readonly envelopes: readonly string[];
-    };
-    readonly members: {
-        /** Number of the config block whose consenters signed. */
-        readonly configBlock: string;
-        /**
-         * All config blocks after block 0, up to and including `configBlock`. They connect the
-         * consenters of block 0 to the signers.
-         */
-        readonly blocks: readonly string[];
-    };
-};
-
-/** A SHA-256 value as 64 lowercase hex digits: compares with `===`, keys a Map, prints well. */
-type Digest = string;
-
-/** Without `signer` and `certificate`, the query is for data that an orderer has signed. */
-type KeyQuery = {
-    readonly idempotencyKey: string;
-    /** The writer that has signed. Only its public key is needed. */
-    readonly signer?: {
-        readonly publicKeyPem: string;
-    } | undefined;
-    readonly certificate?: string | undefined;
-    readonly msp?: string | undefined;
-    /** The name of the client for which an orderer has signed, or '' for one without credentials. Default: this client. */
-    readonly client?: string | undefined;
-    /** The position of the item in its list, or of the file among those of `verbatim submit`. Default 0. */
-    readonly index?: number | undefined;
-    /** The line of `verbatim submit --lines`, from 1. */
-    readonly line?: number | undefined;
-};
-
-type TransactionQuery = {
-    /** A fingerprint in hex, or an MSP id. Only the blocks of this creator are read. */
-    readonly creator?: string | undefined;
-    /** A name of common.HeaderType, such as `MESSAGE`. */
-    readonly type?: string | undefined;
-    /** The first block, by number or time. Default: `oldest`, or `latest` in descending order. */
-    readonly from?: BlockName | undefined;
-    /** The last block, by number or time. Default: the end of the chain. */
-    readonly until?: BlockName | undefined;
-    /** `desc` begins with the newest transaction. Default: `asc`. */
-    readonly order?: 'asc' | 'desc' | undefined;
-    /** With it, each transaction has its `data`. In `json`, a number that JavaScript would round is a string. */
-    readonly decode?: Decoding | undefined;
-    readonly signal?: AbortSignal;
-};
-
-type Decoding = 'base64' | 'text' | 'json';
-
-/**
- * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions. Only the
- * verdict on a proof has a `place`.
- *
- * `isReplaced` is true if the chain lacks what the file states, and the file may be genuine. Only `reason` says whether it
- * is. `restartBlocks` are the restarts that may have abandoned its history.
- */
-type HistoryVerdict = (Restarted & {
-    readonly ok: true;
-    readonly checkpoint: string;
-    readonly size: number;
-    readonly earlierSize: number;
-    readonly place?: Place;
-}) | (Rejected & {
-    readonly isReplaced: boolean;
-    readonly restartBlocks?: readonly number[];
-});
-
-/** Position of an envelope: the block's number, and the envelope's index in the block. */
-type Place = {
-    readonly block: BlockNumber;
-    readonly index: number;
-};
-
-/** Evidence as JSON. Bytes are in base64. */
-type Evidence = {
-    readonly version: 1;
-    /** ID of the consenter that signed both statements, or whose counter did. */
-    readonly consenter: number;
-    readonly kind: StatementKind;
-    readonly statements: readonly {
-        readonly signed: string;
-        readonly signature: string;
-    }[];
-    readonly members: {
-        /** Number of the config block that was in force. */
-        readonly configBlock: string;
-        /** All config blocks after block 0, up to and including `configBlock`. */
-        readonly blocks: readonly string[];
-    };
-};
-
-type StatementKind = keyof typeof subjectBytes | 'block' | 'report';
-
-/**
- * Length of the subject of each kind of statement, in bytes: what the statement is about. The rest
- * of the statement is its content.
- */
-declare const subjectBytes: {
-    readonly checkpoint: 8;
-    readonly 'view-change': 8;
-    readonly 'new-view': 4;
-    readonly batch: 16;
-};
-
-type TransactionStreamOptions = Pick<StreamOptions, 'until' | 'stallMs' | 'retryMs' | 'signal'> & {
-    /** The `position` of the last transaction that the application has processed, if there is one. */
-    readonly position?: string | null | undefined;
-    /** The first block, by number or time, if there is no `position`. Default: `oldest`. */
-    readonly from?: StreamOptions['from'] | undefined;
-    /** A fingerprint in hex, or an MSP id. The client reads all blocks, so no orderer can hide a match. */
-    readonly creator?: string | undefined;
-    /** A name of common.HeaderType. `MESSAGE` leaves out the config transactions. */
-    readonly type?: string | undefined;
-};
-
-type AsyncEnvelopeOptions = Omit<EnvelopeOptions, 'signer'> & {
-    readonly signer: AsyncSigner;
-};
-
-/**
- * Returns a signed envelope (common.Envelope) for `Client.submit`. By default each has a new nonce, so the same
- * data twice is two transactions. To repeat a submission, send the same envelope again.
- */
-declare function createEnvelope(options: EnvelopeOptions): Uint8Array;
-
-/** Like `createEnvelope`, for a signer that may be asynchronous, such as WebCrypto or a key service. */
-declare function createEnvelopeAsync(options: AsyncEnvelopeOptions): Promise<Uint8Array>;
-
-/** Reads an envelope, such as that of a verified proof. It verifies nothing, and throws if the bytes are no envelope. */
-declare function decodeEnvelope(envelope: Uint8Array): DecodedEnvelope;
-
-/** Certificates and keys are in PEM format. */
-type Credentials = {
-    readonly token?: string | undefined;
-    /** The CAs of the orderers' certificates. Default: those that Node trusts. */
-    readonly ca?: string | undefined;
-    /** A client certificate, and its key. */
-    readonly certificate?: string | undefined;
-    readonly key?: string | undefined;
-};
-
-/** Returns `fetch` with these credentials, for the option `fetch` of a `Client`. */
-declare function createFetch(credentials: Credentials): Fetch;
-
-/** The options of a `Client` that verifies, from the content of a file of `verbatim get pass`. Throws a TypeError if that has expired. */
-declare function readPass(file: string | Uint8Array): ClientOptions;
-
-/** The orderer rejected the request. `/problems/{code}` on any orderer explains the code. */
-declare class ProblemError extends Error {
-    readonly name = "ProblemError";
-    readonly code: string;
-    readonly problem: ProblemJson;
-    /** Time after which the orderer may accept the same request. */
-    readonly retryAfterMs: number | undefined;
-    constructor(problem: ProblemJson, retryAfterMs?: number);
-}
 
 declare function generateSigner(algorithm: Signer['algorithm']): {
     readonly signer: Signer;
@@ -1487,29 +1487,29 @@ declare class CoordinationError extends Error {
 }
 
 export type { BlockJson, ChainJson, ClusterJson, FaultModelJson, HeaderEventJson, HeaderJson, ItemJson, ListedTransactionJson, ProblemJson, TransactionJson };
-export { AbandonedBlockError };
 export type { BlockName };
+export { Client };
+export { AbandonedBlockError };
+export type { StreamOptions };
+export type { TransactionStreamOptions };
+export type { ClientOptions };
+export { readPass };
+export type { HistoryVerdict };
+export type { KeyQuery, ProvenTransaction };
+export type { TransactionQuery };
 export type { AsyncSigner };
 export { signerFromKeyPair };
-export type { StreamOptions };
-export type { ChainVerdict, Trust, VerifiedBlock, VerifiedHeader, VerifiedTransaction };
-export { ChainVerifier };
-export { Client };
 export type { AsyncEnvelopeOptions, DecodedEnvelope, EnvelopeOptions };
 export { createEnvelope, createEnvelopeAsync, decodeEnvelope };
 export type { Credentials };
 export { createFetch };
-export type { DataOptions };
-export type { SubmitOptions };
-export type { HistoryVerdict };
-export type { ClientOptions };
-export { readPass };
-export type { ProvenSubmission };
-export type { KeyQuery, ProvenTransaction };
 export type { Fetch };
 export { ProblemError };
-export type { TransactionStreamOptions };
-export type { TransactionQuery };
+export type { ChainVerdict, Trust, VerifiedBlock, VerifiedHeader, VerifiedTransaction };
+export { ChainVerifier };
+export type { DataOptions };
+export type { SubmitOptions };
+export type { ProvenSubmission };
 export { generateSigner, nodeCrypto as defaultCrypto, signerFromPem };
 export type { Crypto, PublicKey, Signer };
 export type { FaultModel };

@@ -159,7 +159,7 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: [
       ...forFabric,
       'client/light/',
-      'client/system-runtime.ts',
+      'client/transport/system-runtime.ts',
       '@grpc/grpc-js',
       'lru-cache',
     ],
@@ -266,7 +266,7 @@ const layers: Readonly<Record<string, Rule>> = {
       ...pureCoordination,
       'base/io/',
       'client/light/',
-      'client/system-runtime.ts',
+      'client/transport/system-runtime.ts',
       'node:',
     ],
     types: ['coordination/connection/', 'client/'],

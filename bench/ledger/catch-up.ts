@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { diskFolder } from '../../base/io/disk.ts';
 import { apiUrl, type Network } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
-import { RemoteChain } from '../../client/remote-chain.ts';
+import { RemoteChain } from '../../client/transport/remote-chain.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import type { NewBlock } from '../../ledger/store-interface.ts';

@@ -10,7 +10,7 @@ import { sleep } from '../../base/waits.ts';
 import { Client } from '../../client/client.ts';
 import { configsUpTo, descendsFrom, type VerifiedConfig } from '../../client/light/configs.ts';
 import { countOrderers } from '../../client/light/witnesses.ts';
-import { isRejection } from '../../client/request.ts';
+import { isRejection } from '../../client/transport/request.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { administratorKeys } from '../../ledger/config/administrators.ts';
 import { identityPem } from '../../ledger/config/approval.ts';

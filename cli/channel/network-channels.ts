@@ -5,7 +5,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { ChannelJson } from '../../api/formats/json-types.ts';
 import { exitCodes, Failure, throwFailures } from '../../base/failure.ts';
-import { ProblemError } from '../../client/request.ts';
+import { ProblemError } from '../../client/transport/request.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

@@ -5,7 +5,7 @@ import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { configAt, configsUpTo, descendsFrom } from '../../client/light/configs.ts';
 import { isPruned } from '../../client/light/source.ts';
-import { reasonOf } from '../../client/request.ts';
+import { reasonOf } from '../../client/transport/request.ts';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';

@@ -10,7 +10,7 @@ import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';
-import { httpSource } from '../../client/http-source.ts';
+import { findAgreed } from '../../client/ask/rejections.ts';
 import {
   descendsFrom,
   readBlock,
@@ -22,9 +22,9 @@ import { type Round, Scheduler, type Turn } from '../../client/light/scheduler.t
 import { type Source, VerificationError } from '../../client/light/source.ts';
 import { patienceMs, type Survey } from '../../client/light/survey.ts';
 import { countOrderers, witnessesAmong } from '../../client/light/witnesses.ts';
-import { findAgreed } from '../../client/rejections.ts';
-import { isRejection } from '../../client/request.ts';
-import { systemRuntime } from '../../client/system-runtime.ts';
+import { httpSource } from '../../client/transport/http-source.ts';
+import { isRejection } from '../../client/transport/request.ts';
+import { systemRuntime } from '../../client/transport/system-runtime.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { commonReason } from '../../ledger/verify/rejection.ts';
 import { fetchJson, requestTimeoutMs, watchStarts } from '../network/health.ts';

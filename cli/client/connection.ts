@@ -5,9 +5,9 @@ import { existsSync } from 'node:fs';
 import { type CommandUnknownOpts, Option } from 'commander';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import { AbandonedBlockError } from '../../client/abandoned-blocks.ts';
+import { confirmProblem } from '../../client/ask/rejections.ts';
 import { Client } from '../../client/client.ts';
-import { confirmProblem } from '../../client/rejections.ts';
+import { AbandonedBlockError } from '../../client/follow/abandoned-blocks.ts';
 import {
   hasUnknownOutcome,
   isRejection,
@@ -15,7 +15,7 @@ import {
   isTlsFailure,
   ProblemError,
   ResponseError,
-} from '../../client/request.ts';
+} from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { commonReason } from '../../ledger/verify/rejection.ts';
 import { describeInstalled, findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';

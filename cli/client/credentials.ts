@@ -5,21 +5,21 @@ import type { KeyIdentity } from '../../api/formats/key-certificate.ts';
 import { AddressGuard } from '../../base/address-guard.ts';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import type { Credentials } from '../../client/credentials.ts';
+import type { Credentials } from '../../client/transport/credentials.ts';
 import {
   type AnyCredentials,
   createRandomIdentity,
   fetchWith,
   firstAccepted,
   identityOfToken,
-} from '../../client/key-connection.ts';
+} from '../../client/transport/key-connection.ts';
 import {
   type Fetch,
   globalFetch,
   isTlsFailure,
   setDefaultFetch,
   withToken,
-} from '../../client/request.ts';
+} from '../../client/transport/request.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import {
   type Introduction,

@@ -3,7 +3,7 @@ import { accessSync, constants, createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Failure } from '../../base/failure.ts';
-import { createEnvelope, type EnvelopeOptions } from '../../client/create-envelope.ts';
+import { createEnvelope, type EnvelopeOptions } from '../../client/sign/create-envelope.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { defaultMsp } from '../network/card-file.ts';
 import { clientMsp, findNetwork, keyFile, networkHome } from '../network/home.ts';

@@ -5,7 +5,7 @@ import {
   installation as installationSchema,
 } from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
-import { ProblemError } from '../../client/request.ts';
+import { ProblemError } from '../../client/transport/request.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { keyProofMessage } from '../../ledger/key-proof.ts';

@@ -2,7 +2,7 @@
 import { Command, type CommandUnknownOpts, InvalidArgumentError, Option } from 'commander';
 import { normalisePem } from '../../api/formats/idempotency-keys.ts';
 import { Failure } from '../../base/failure.ts';
-import type { KeyQuery } from '../../client/prover.ts';
+import type { KeyQuery } from '../../client/read/prover.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { defaultMsp } from '../network/card-file.ts';

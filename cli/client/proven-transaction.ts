@@ -4,7 +4,7 @@ import type { CreatorJson } from '../../api/formats/json-types.ts';
 import { formatTime } from '../../api/rest/text.ts';
 import { escapeForTerminal } from '../../base/terminal-text.ts';
 import { toBase64, toHex } from '../../base/text.ts';
-import { verifyCreator } from '../../client/create-envelope.ts';
+import { verifyCreator } from '../../client/sign/create-envelope.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';

@@ -5,9 +5,9 @@
 import type { ClusterJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { formatAddress } from '../../base/text.ts';
-import { httpSource } from '../../client/http-source.ts';
 import { isOwnAddress, provenId } from '../../client/light/witnesses.ts';
-import { systemRuntime } from '../../client/system-runtime.ts';
+import { httpSource } from '../../client/transport/http-source.ts';
+import { systemRuntime } from '../../client/transport/system-runtime.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { fetchCluster, requestTimeoutMs } from '../network/health.ts';

@@ -8,7 +8,7 @@ import type { ItemJson, TransactionStage } from '../../api/formats/json-types.ts
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import type { Client } from '../../client/client.ts';
-import { hasUnknownOutcome } from '../../client/request.ts';
+import { hasUnknownOutcome } from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { findProblem, requestFailure } from './connection.ts';

@@ -10,7 +10,7 @@ import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { type Round, Scheduler } from '../../client/light/scheduler.ts';
 import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts';
-import { systemRuntime } from '../../client/system-runtime.ts';
+import { systemRuntime } from '../../client/transport/system-runtime.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';

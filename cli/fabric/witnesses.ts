@@ -9,7 +9,7 @@ import { Failure } from '../../base/failure.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
 import type { Source } from '../../client/light/source.ts';
 import { Surveyor } from '../../client/light/survey.ts';
-import { systemRuntime } from '../../client/system-runtime.ts';
+import { systemRuntime } from '../../client/transport/system-runtime.ts';
 import type { SeekBound } from '../../fabric/channels/seek-info.ts';
 import { lastConfigOf } from '../../fabric/participation/block-lookup.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';

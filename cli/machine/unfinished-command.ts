@@ -7,7 +7,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import { ProblemError } from '../../client/request.ts';
+import { ProblemError } from '../../client/transport/request.ts';
 import { errorCode } from '../terminal/file-errors.ts';
 import { writeDurably } from './durable-files.ts';
 import { withLock } from './processes.ts';

@@ -10,7 +10,7 @@ import {
   parseJson,
   readBody,
   readProblem,
-} from '../../client/request.ts';
+} from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import { empty } from '../../ledger/protobuf.ts';

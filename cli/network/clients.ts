@@ -22,7 +22,7 @@ import {
   createRandomIdentity,
   identityOfToken,
   keyTokenPrefix,
-} from '../../client/key-connection.ts';
+} from '../../client/transport/key-connection.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';

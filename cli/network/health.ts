@@ -10,7 +10,7 @@ import type {
 } from '../../api/formats/json-types.ts';
 import * as schemas from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
-import { defaultFetch, ResponseError, readBody, request } from '../../client/request.ts';
+import { defaultFetch, ResponseError, readBody, request } from '../../client/transport/request.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
 import { clockAheadMsMax } from '../../ledger/types.ts';

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isUnusableCounter } from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
-import { reasonOf } from '../../client/request.ts';
+import { reasonOf } from '../../client/transport/request.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { restPorts } from '../machine/addresses.ts';
 import { faultModelIn } from '../machine/network-file.ts';

@@ -1,7 +1,7 @@
 /** The requests of a restart to a REST orderer. */
 import { toBase64, toHex } from '../../base/text.ts';
 import { Client } from '../../client/client.ts';
-import { ProblemError, readBody, request } from '../../client/request.ts';
+import { ProblemError, readBody, request } from '../../client/transport/request.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
 import { approveRestart } from '../../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

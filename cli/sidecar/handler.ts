@@ -3,12 +3,12 @@ import type { FastifyRequest } from 'fastify';
 import { type Problem, type ProblemCode, problem, problems } from '../../api/http/errors.ts';
 import type { HandlerResult } from '../../api/http/responses.ts';
 import { ParsedBlock } from '../../api/rest/block-cache.ts';
-import { AbandonedBlockError } from '../../client/abandoned-blocks.ts';
+import type { Reader } from '../../client/ask/reader.ts';
 import type { Client } from '../../client/client.ts';
-import type { ProvedBlock } from '../../client/current-chain.ts';
+import { AbandonedBlockError } from '../../client/follow/abandoned-blocks.ts';
 import { VerificationError } from '../../client/light/source.ts';
-import type { Reader } from '../../client/reader.ts';
-import { hasUnknownOutcome, ProblemError, ResponseError } from '../../client/request.ts';
+import { hasUnknownOutcome, ProblemError, ResponseError } from '../../client/transport/request.ts';
+import type { ProvedBlock } from '../../client/verify/current-chain.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { WriterSigner } from '../client/envelopes.ts';
 

@@ -12,10 +12,10 @@ import { decodedResponse, type KeyQuery } from '../../api/rest/routes/transactio
 import type { Decoding } from '../../api/rest/transaction-content.ts';
 import { type ScanOptions, TransactionScan } from '../../api/rest/transaction-scan.ts';
 import { isBlockNumber } from '../../client/arguments.ts';
-import { readNamedBlock } from '../../client/chain-ends.ts';
-import { describeBlock, describePlace } from '../../client/transaction-json.ts';
-import { listBlocks as readBlocks } from '../../client/transaction-lists.ts';
-import { findTransaction, isFound } from '../../client/verified-reads.ts';
+import { readNamedBlock } from '../../client/read/chain-ends.ts';
+import { describeBlock, describePlace } from '../../client/read/transaction-json.ts';
+import { listBlocks as readBlocks } from '../../client/read/transaction-lists.ts';
+import { findTransaction, isFound } from '../../client/read/verified-reads.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type Context, type Handler, toParsedBlock } from './handler.ts';
 

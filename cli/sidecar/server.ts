@@ -15,9 +15,9 @@ import { buildServer } from '../../api/rest/server.ts';
 import { messageOf } from '../../base/attempt.ts';
 import { gauge } from '../../base/metrics/metric.ts';
 import { version } from '../../base/version.ts';
-import { readLatestHeader } from '../../client/chain-ends.ts';
+import type { Reader } from '../../client/ask/reader.ts';
 import { type Client, readerOf } from '../../client/client.ts';
-import type { Reader } from '../../client/reader.ts';
+import { readLatestHeader } from '../../client/read/chain-ends.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
   MetricRegistry,

@@ -14,10 +14,10 @@ import {
 import { blockEvents, headerEvents, transactionEvents } from '../../api/rest/routes/stream.ts';
 import { type ScanOptions, TransactionScan } from '../../api/rest/transaction-scan.ts';
 import type { Client } from '../../client/client.ts';
-import type { ProvedBlock } from '../../client/current-chain.ts';
-import { hasProblem } from '../../client/request.ts';
-import { followBlocks } from '../../client/streams.ts';
-import { describeBlock, describeHeaderEvent } from '../../client/transaction-json.ts';
+import { followBlocks } from '../../client/follow/streams.ts';
+import { describeBlock, describeHeaderEvent } from '../../client/read/transaction-json.ts';
+import { hasProblem } from '../../client/transport/request.ts';
+import type { ProvedBlock } from '../../client/verify/current-chain.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type Handler, problemOf, toParsedBlock } from './handler.ts';
 

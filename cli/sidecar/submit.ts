@@ -10,7 +10,7 @@ import { readSubmitHead, type SubmitHead } from '../../api/rest/routes/submit.ts
 import { createPacer, readSubmission, signingCost } from '../../api/rest/submission.ts';
 import { refusedItemJson } from '../../api/rest/submission-responses.ts';
 import { toHex } from '../../base/text.ts';
-import { hasUnknownOutcome } from '../../client/request.ts';
+import { hasUnknownOutcome } from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, splitList } from '../../ledger/envelope.ts';
 import { type Result, resolveRepeat, submitGroup } from '../client/submit-inputs.ts';

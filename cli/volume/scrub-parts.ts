@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ScrubStepJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
-import { fetchBody, ProblemError, parseJson, request } from '../../client/request.ts';
+import { fetchBody, ProblemError, parseJson, request } from '../../client/transport/request.ts';
 import { readCounter, readCounterKey } from '../../counter/process/folder.ts';
 import { journalOwner, readJoinBlock } from '../../fabric/channels/channel-folder.ts';
 import { checkKeptKeys } from '../../fabric/channels/kept-keys.ts';

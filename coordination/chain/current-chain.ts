@@ -4,7 +4,7 @@ import { toHex } from '../../base/text.ts';
 import { configAt, configsUpTo, rootOf } from '../../client/light/configs.ts';
 import { type ChainBlock, LightClient } from '../../client/light/light-client.ts';
 import type { Survey } from '../../client/light/survey.ts';
-import { systemRuntime } from '../../client/system-runtime.ts';
+import { systemRuntime } from '../../client/transport/system-runtime.ts';
 import { headerDer, parseRawDataBlock } from '../../ledger/block.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { ChainHead } from '../../ledger/verify/audit.ts';

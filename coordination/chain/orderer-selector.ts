@@ -6,7 +6,7 @@
 import { messageOf } from '../../base/attempt.ts';
 import { Scheduler } from '../../client/light/scheduler.ts';
 import type { Source } from '../../client/light/source.ts';
-import { systemRuntime } from '../../client/system-runtime.ts';
+import { systemRuntime } from '../../client/transport/system-runtime.ts';
 import type { NodeConnection } from '../connection/node-connection.ts';
 import { escapeControls, type Log } from './log.ts';
 

@@ -1,6 +1,6 @@
 /** Reads the HTTP/1 responses of one connection, one after another. Only status and length are parsed. */
 import { attempt } from '../../base/attempt.ts';
-import { ProblemError, ResponseError } from '../../client/request.ts';
+import { ProblemError, ResponseError } from '../../client/transport/request.ts';
 
 export type HttpResponse = {
   readonly status: number;

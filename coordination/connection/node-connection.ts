@@ -3,9 +3,9 @@
  * milliseconds, and `fetch` takes several times the CPU for each. It repeats and verifies nothing.
  */
 
-import { httpSource } from '../../client/http-source.ts';
-import { type AnyCredentials, fetchWith } from '../../client/key-connection.ts';
-import { type Fetch, readBody } from '../../client/request.ts';
+import { httpSource } from '../../client/transport/http-source.ts';
+import { type AnyCredentials, fetchWith } from '../../client/transport/key-connection.ts';
+import { type Fetch, readBody } from '../../client/transport/request.ts';
 import { toFailure } from './http-response.ts';
 import { PostSocket } from './post-socket.ts';
 import { type BlockListener, readStoredStream } from './stored-stream.ts';

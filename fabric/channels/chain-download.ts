@@ -6,7 +6,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Scheduler, type Turn } from '../../client/light/scheduler.ts';
-import { systemRuntime } from '../../client/system-runtime.ts';
+import { systemRuntime } from '../../client/transport/system-runtime.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import type { Store } from '../../ledger/store-interface.ts';

@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 import type { Port } from '../../api/port.ts';
 import type { ServerOptions } from '../../api/rest/context.ts';
 import { buildServer } from '../../api/rest/server.ts';
-import { createRandomIdentity } from '../../client/key-connection.ts';
+import { createRandomIdentity } from '../../client/transport/key-connection.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Log } from '../observability/log.ts';
 import type { Host } from './host.ts';

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../client/client.ts';
-import { readEvents } from '../../client/event-feed.ts';
-import type { FetchInit } from '../../client/request.ts';
+import { readEvents } from '../../client/follow/event-feed.ts';
+import type { FetchInit } from '../../client/transport/request.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
 import { makeEvidence } from '../../ledger/verify/evidence.ts';

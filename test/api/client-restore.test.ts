@@ -1,7 +1,7 @@
 /** Streams of the client library when the orderers are restored to an earlier block. `fetch` is a mock. */
 import t from 'tap';
-import { AbandonedBlockError } from '../../client/abandoned-blocks.ts';
 import { Client } from '../../client/client.ts';
+import { AbandonedBlockError } from '../../client/follow/abandoned-blocks.ts';
 
 /** A chain is a text with the hash of each block: one digit, which is repeated. */
 const hashOf = (chain: string, number: number): string => (chain[number] ?? '0').repeat(64);

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { ChannelStoppedError } from '../../api/port.ts';
-import { isSafeToRetry, ProblemError } from '../../client/request.ts';
+import { isSafeToRetry, ProblemError } from '../../client/transport/request.ts';
 import { Writer } from '../support/fake-port.ts';
 import { createTestApi } from '../support/test-api.ts';
 

@@ -2,7 +2,7 @@ import t from 'tap';
 import type { Client } from '../../api/access/roles.ts';
 import { readSubmission } from '../../api/rest/submission.ts';
 import { toHex } from '../../base/text.ts';
-import { createEnvelope } from '../../client/create-envelope.ts';
+import { createEnvelope } from '../../client/sign/create-envelope.ts';
 import { parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
 import { FakeChannel, Writer } from '../support/fake-port.ts';
 import { createTestApi, type TestApi } from '../support/test-api.ts';

@@ -7,7 +7,7 @@ import { hashToken, keyNamePrefix } from '../../api/access/client-list.ts';
 import { attachmentBytesMax } from '../../api/formats/key-certificate.ts';
 import { AddressGuard } from '../../base/address-guard.ts';
 import { Client } from '../../client/client.ts';
-import { createFetch } from '../../client/credentials.ts';
+import { createFetch } from '../../client/transport/credentials.ts';
 import {
   createKeyFetch,
   createKeyIdentity,
@@ -15,8 +15,8 @@ import {
   firstAccepted,
   identityOfToken,
   keyTokenPrefix,
-} from '../../client/key-connection.ts';
-import type { Fetch, FetchInit } from '../../client/request.ts';
+} from '../../client/transport/key-connection.ts';
+import type { Fetch, FetchInit } from '../../client/transport/request.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 import { policyOf, startGuardedApi, testClients } from './guarded-api.ts';

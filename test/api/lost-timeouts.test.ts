@@ -7,7 +7,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import t, { type Test } from 'tap';
 import { anySignal, withTimeout } from '../../base/signals.ts';
-import { RemoteChain } from '../../client/remote-chain.ts';
+import { RemoteChain } from '../../client/transport/remote-chain.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;

@@ -13,7 +13,7 @@ import { connect as connectTls } from 'node:tls';
 import t, { type Test } from 'tap';
 import type { Limits } from '../../api/http/limits.ts';
 import { Client } from '../../client/client.ts';
-import { type Credentials, createFetch } from '../../client/credentials.ts';
+import { type Credentials, createFetch } from '../../client/transport/credentials.ts';
 import type { FakeOptions } from '../support/fake-port.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 

@@ -1,9 +1,9 @@
 /** The streams of a client with `trust`, and the verifier behind them, against an orderer that lies. */
 import t, { type Test } from 'tap';
-import { ChainVerifier } from '../../client/chain-verifier.ts';
 import { Client } from '../../client/client.ts';
-import type { Fetch } from '../../client/request.ts';
-import type { TransactionStreamOptions } from '../../client/streams.ts';
+import type { TransactionStreamOptions } from '../../client/follow/streams.ts';
+import type { Fetch } from '../../client/transport/request.ts';
+import { ChainVerifier } from '../../client/verify/chain-verifier.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../ledger/crypto/portable.ts';
 import { raftChain } from '../support/raft-chain.ts';

@@ -16,7 +16,7 @@ import { openChannelRestart } from '../../cli/restart/rest-block.ts';
 import { isOrdering } from '../../cli/status/diagnosis.ts';
 import { fetchNetworkStatus } from '../../cli/status/orderer-states.ts';
 import { observe } from '../../cli/status/report.ts';
-import { ProblemError } from '../../client/request.ts';
+import { ProblemError } from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { concat, toUtf8 } from '../../ledger/protobuf.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';

@@ -6,7 +6,7 @@ import t from 'tap';
 import { toHex } from '../../base/text.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
 import { parseSavedJson } from '../../cli/client/saved-files.ts';
-import { ChainVerifier } from '../../client/chain-verifier.ts';
+import { ChainVerifier } from '../../client/verify/chain-verifier.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { makeReceipt, verifyReceipt } from '../../ledger/verify/receipt.ts';

@@ -1,8 +1,8 @@
 /** The exit codes that a command gives the errors of the client library. `fetch` is a mock. */
 import t from 'tap';
 import { requestFailure } from '../../cli/client/connection.ts';
-import { AbandonedBlockError } from '../../client/abandoned-blocks.ts';
 import { Client } from '../../client/client.ts';
+import { AbandonedBlockError } from '../../client/follow/abandoned-blocks.ts';
 import { Writer } from '../support/fake-port.ts';
 
 const answering = (status: number, code: string) => () =>

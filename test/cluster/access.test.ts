@@ -13,7 +13,7 @@ import { apiPort, apiUrl, clientsFile, openNetwork, ordererHome } from '../../cl
 import { readSettings, settingsFile, writeJson } from '../../cli/network/orderer-settings.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
-import { type Credentials, createFetch } from '../../client/credentials.ts';
+import { type Credentials, createFetch } from '../../client/transport/credentials.ts';
 import { advised } from '../networks/advice.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { startNetwork } from '../networks/network.ts';

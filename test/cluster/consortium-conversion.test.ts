@@ -25,8 +25,8 @@ import {
   tokenFile,
 } from '../../cli/network/home.ts';
 import { Client } from '../../client/client.ts';
-import { createFetch } from '../../client/credentials.ts';
-import { globalFetch, setDefaultFetch } from '../../client/request.ts';
+import { createFetch } from '../../client/transport/credentials.ts';
+import { globalFetch, setDefaultFetch } from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';

@@ -22,7 +22,7 @@ import { writePidFile } from '../../cli/machine/processes.ts';
 import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
-import { ProblemError, request } from '../../client/request.ts';
+import { ProblemError, request } from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { Arena } from '../../orderer/journal/arena.ts';
 import { decodeHeader, Group, groupSize, sectorBytes } from '../../orderer/journal/group.ts';

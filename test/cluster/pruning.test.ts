@@ -16,7 +16,7 @@ import {
 import { readSettingsFile, settingsFile } from '../../cli/network/orderer-settings.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
-import { request } from '../../client/request.ts';
+import { request } from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verifyCheckpoint } from '../../proofs/checkpoint.ts';
 import { verifyProof } from '../../proofs/proof.ts';

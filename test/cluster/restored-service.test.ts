@@ -6,7 +6,7 @@ import t from 'tap';
 import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
 import { settingsFile } from '../../cli/network/orderer-settings.ts';
 import { Client } from '../../client/client.ts';
-import type { TransactionStreamOptions } from '../../client/streams.ts';
+import type { TransactionStreamOptions } from '../../client/follow/streams.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verifyProof } from '../../proofs/proof.ts';
 import { startNetwork } from '../coordination/processes.ts';

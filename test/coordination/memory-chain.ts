@@ -3,7 +3,7 @@
  * connection serves other valid certificates than the one before.
  */
 import { randomBytes } from 'node:crypto';
-import { ProblemError } from '../../client/request.ts';
+import { ProblemError } from '../../client/transport/request.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
 import type { Credentials } from '../../coordination/chain/snapshot-file.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';

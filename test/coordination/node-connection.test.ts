@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import t from 'tap';
 import { keyNamePrefix } from '../../api/access/client-list.ts';
-import { createRandomIdentity } from '../../client/key-connection.ts';
+import { createRandomIdentity } from '../../client/transport/key-connection.ts';
 import {
   connectToNode,
   type NodeConnection,

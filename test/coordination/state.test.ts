@@ -1,6 +1,6 @@
 /** The state machine, without a gateway. `VERBATIM_SEEDS` sets the number of random runs. */
 import t from 'tap';
-import { createEnvelope } from '../../client/create-envelope.ts';
+import { createEnvelope } from '../../client/sign/create-envelope.ts';
 import { apply, readBlockContent } from '../../coordination/state/apply.ts';
 import type { Result } from '../../coordination/state/execute.ts';
 import { type Operation, writeOperation } from '../../coordination/state/operations.ts';

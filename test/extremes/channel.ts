@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../client/client.ts';
-import { createEnvelope } from '../../client/create-envelope.ts';
+import { createEnvelope } from '../../client/sign/create-envelope.ts';
 import type { Approver } from '../../ledger/config/approval.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';

@@ -14,7 +14,7 @@ import {
   settingsFile,
 } from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
-import { createEnvelope } from '../../client/create-envelope.ts';
+import { createEnvelope } from '../../client/sign/create-envelope.ts';
 import { type FabricRegistrar, openRegistrar } from '../../fabric/channels/registrar.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';
 import { startOrderer } from '../../fabric/orderer.ts';

@@ -21,8 +21,8 @@ import {
 } from '../../cli/network/home.ts';
 import { settingsFile } from '../../cli/network/orderer-settings.ts';
 import { supervise } from '../../cli/network/orderers.ts';
-import { createEnvelope } from '../../client/create-envelope.ts';
-import { RemoteChain } from '../../client/remote-chain.ts';
+import { createEnvelope } from '../../client/sign/create-envelope.ts';
+import { RemoteChain } from '../../client/transport/remote-chain.ts';
 import { connectToNode } from '../../coordination/connection/node-connection.ts';
 import { writeOperation } from '../../coordination/state/operations.ts';
 import { opcodes } from '../../coordination/wire/protocol.ts';

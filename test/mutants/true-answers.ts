@@ -29,7 +29,7 @@ export const trueAnswers: readonly Mutant[] = [
   {
     id: 'M780',
     bug: 'reports the rejection of an item by one orderer',
-    file: 'client/envelope-submission',
+    file: 'client/write/envelope-submission',
     was: 'confirmProblem(rejections, this.#reader.witnessCount)',
     becomes: 'confirmProblem(rejections, 1)',
     tests: ['api/client-outcomes'],
@@ -38,7 +38,7 @@ export const trueAnswers: readonly Mutant[] = [
   {
     id: 'M1109',
     bug: 'begins a range at the oldest block that one orderer names',
-    file: 'client/chain-ends',
+    file: 'client/read/chain-ends',
     was: 'all.length >= reader.neededCount ||',
     becomes: 'all.length >= 1 ||',
     tests: ['client/search'],
@@ -46,7 +46,7 @@ export const trueAnswers: readonly Mutant[] = [
   {
     id: 'M1110',
     bug: 'takes the newest block from a liar and an orderer that is cut off',
-    file: 'client/chain-ends',
+    file: 'client/read/chain-ends',
     was: 'confirmedHeight !== undefined && height >= confirmedHeight',
     becomes: 'true',
     tests: ['client/search'],
@@ -54,7 +54,7 @@ export const trueAnswers: readonly Mutant[] = [
   {
     id: 'M1111',
     bug: 'returns the place that one orderer names, if the call only waits for the admission',
-    file: 'client/envelope-submission',
+    file: 'client/write/envelope-submission',
     was: 'if (!reader.isWary) {',
     becomes: "if (!reader.isWary || this.#wait === 'admitted') {",
     tests: ['client/search'],
@@ -62,7 +62,7 @@ export const trueAnswers: readonly Mutant[] = [
   {
     id: 'M1112',
     bug: 'lets a command without block 0 believe one orderer',
-    file: 'client/reader',
+    file: 'client/ask/reader',
     was: '(options.trust ?? options.onDoubt) !== undefined',
     becomes: 'options.trust !== undefined',
     tests: ['client/search'],
@@ -70,7 +70,7 @@ export const trueAnswers: readonly Mutant[] = [
   {
     id: 'M1113',
     bug: 'passes on a member that one orderer adds to a true rejection',
-    file: 'client/rejections',
+    file: 'client/ask/rejections',
     was: 'findAgreed(valuesOf(name), count)',
     becomes: 'findAgreed(valuesOf(name).filter((value) => value !== undefined), 1)',
     tests: ['client/search'],
@@ -78,10 +78,10 @@ export const trueAnswers: readonly Mutant[] = [
   {
     id: 'M1114',
     bug: 'waits for a slow liar after the others have rejected the request',
-    file: 'client/reader',
+    file: 'client/ask/reader',
     was: 'same.length < this.witnessCount ? grace(responseMsMax) : 0',
     becomes: 'same.length < this.witnessCount ? grace(responseMsMax) : Infinity',
-    also: [{ file: 'client/request', was: 'untilMs + count', becomes: 'Infinity' }],
+    also: [{ file: 'client/transport/request', was: 'untilMs + count', becomes: 'Infinity' }],
     tests: ['client/search'],
   },
   {
@@ -95,11 +95,15 @@ export const trueAnswers: readonly Mutant[] = [
   {
     id: 'M1116',
     bug: 'lets one orderer spoil every submission of bare data by a false place',
-    file: 'client/data-submission',
+    file: 'client/write/data-submission',
     was: 'unconfirmed = undefined;\n',
     becomes: '',
     also: [
-      { file: 'client/data-submission', was: 'isSpoilt && !signal?.aborted', becomes: 'false' },
+      {
+        file: 'client/write/data-submission',
+        was: 'isSpoilt && !signal?.aborted',
+        becomes: 'false',
+      },
     ],
     tests: ['client/search'],
   },

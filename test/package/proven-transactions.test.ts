@@ -1,7 +1,7 @@
 /** Submitting and finding by key, asynchronous signers, and exact numbers. The fake orderer proves by receipts. */
 import { generateKeyPairSync, sign, type webcrypto } from 'node:crypto';
 import t, { type Test } from 'tap';
-import { parseExactJson } from '../../client/exact-json.ts';
+import { parseExactJson } from '../../client/read/exact-json.ts';
 import { encodeEnvelope, parseEnvelope } from '../../ledger/envelope.ts';
 import {
   type AsyncSigner,

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { RemoteChain as RestChain } from '../../client/remote-chain.ts';
+import { RemoteChain as RestChain } from '../../client/transport/remote-chain.ts';
 import { contentBytesMax } from '../../ledger/config/limits.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';

@@ -2,7 +2,10 @@
 import { attachmentBytesMax, type KeyIdentity } from '../../../api/formats/key-certificate.ts';
 import { AddressGuard } from '../../../base/address-guard.ts';
 import { attempt } from '../../../base/attempt.ts';
-import { createKeyIdentity, createRandomIdentity } from '../../../client/key-connection.ts';
+import {
+  createKeyIdentity,
+  createRandomIdentity,
+} from '../../../client/transport/key-connection.ts';
 import { keyFilesOf } from '../../files/identity.ts';
 import { packProposal, type ShownProposal } from '../../files/introduction.ts';
 import { LiveFiles } from '../../files/live-files.ts';

@@ -4,8 +4,8 @@
  */
 import { withTimeout } from '../../../base/signals.ts';
 import { toHex } from '../../../base/text.ts';
-import type { Fetch } from '../../../client/request.ts';
-import { fetchStoredBlock } from '../../../client/stored-blocks.ts';
+import type { Fetch } from '../../../client/transport/request.ts';
+import { fetchStoredBlock } from '../../../client/transport/stored-blocks.ts';
 import type { ChannelConfig } from '../../../ledger/config/config.ts';
 import { memberOf } from '../../../ledger/config/consortium.ts';
 import { approversOf, foundedBlocks } from '../../../ledger/consortium/history.ts';

@@ -1,8 +1,8 @@
 /** How a REST orderer calls the API of other orderers. Token and CAs follow their files. */
 import { existsSync } from 'node:fs';
 import { refusedAddressCode } from '../../../base/address-guard.ts';
-import { createFetch } from '../../../client/credentials.ts';
-import { type Fetch, isTlsFailure, reasonOf } from '../../../client/request.ts';
+import { createFetch } from '../../../client/transport/credentials.ts';
+import { type Fetch, isTlsFailure, reasonOf } from '../../../client/transport/request.ts';
 import { LiveFiles } from '../../files/live-files.ts';
 import { readCertificates, readToken } from '../../files/tls-files.ts';
 import type { Log } from '../../observability/log.ts';

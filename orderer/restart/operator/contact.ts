@@ -3,7 +3,7 @@ import type { RestartAnswerJson, RestartStateJson } from '../../../api/formats/j
 import { attempt } from '../../../base/attempt.ts';
 import type { Runtime } from '../../../client/light/scheduler.ts';
 import { provenId } from '../../../client/light/witnesses.ts';
-import { systemRuntime } from '../../../client/system-runtime.ts';
+import { systemRuntime } from '../../../client/transport/system-runtime.ts';
 import type { ChannelConfig } from '../../../ledger/config/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { Crypto, Signer } from '../../../ledger/crypto-interface.ts';

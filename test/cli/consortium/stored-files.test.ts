@@ -9,7 +9,7 @@ import { readProposal } from '../../../cli/consortium/proposal-file.ts';
 import { completeBlock } from '../../../cli/consortium/restart-parts.ts';
 import { readRestart } from '../../../cli/consortium/restart-terms.ts';
 import { readCard } from '../../../cli/network/card-file.ts';
-import { identityOfToken } from '../../../client/key-connection.ts';
+import { identityOfToken } from '../../../client/transport/key-connection.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { channelConfig, timeOfBlock } from '../../../ledger/config/config.ts';
 import { tallyApprovals } from '../../../ledger/consortium/approvals.ts';

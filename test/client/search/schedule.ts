@@ -1,7 +1,7 @@
 /** One schedule of the search: a client with `trust` makes a few calls in a world with liars. */
 import { AssertionError } from 'node:assert';
 import { Client } from '../../../client/client.ts';
-import { hasUnknownOutcome, ProblemError } from '../../../client/request.ts';
+import { hasUnknownOutcome, ProblemError } from '../../../client/transport/request.ts';
 import { nodeCrypto as crypto } from '../../../ledger/crypto/node.ts';
 import { calls } from './calls.ts';
 import { outageMs, World } from './world.ts';

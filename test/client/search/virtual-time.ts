@@ -1,7 +1,7 @@
 /** Replaces the clock of the client by one that jumps to the next timer whenever nothing else is left to do. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { toHex } from '../../../base/text.ts';
-import { systemRuntime } from '../../../client/system-runtime.ts';
+import { systemRuntime } from '../../../client/transport/system-runtime.ts';
 import type { SeededRandom } from '../../support/seeded-random.ts';
 
 type Timer = { readonly atMs: number; readonly onTime: () => void };

@@ -10,7 +10,7 @@ import { counterFolder } from '../../../cli/fabric/home.ts';
 import { requireFabricQuorum } from '../../../cli/fabric/orderers.ts';
 import { withImpliedSettings } from '../../../cli/network/versions.ts';
 import { stopCounter } from '../../../cli/supervisor/counters.ts';
-import { systemRuntime } from '../../../client/system-runtime.ts';
+import { systemRuntime } from '../../../client/transport/system-runtime.ts';
 import { createScriptedNetwork } from '../support/scripted-network.ts';
 
 const { network, genuine, config, play, forge } = await createScriptedNetwork(t);

@@ -16,7 +16,7 @@ import { restartChannel } from '../../../cli/fabric/restart.ts';
 import { fetchConfirmedBlock, witnessesOf } from '../../../cli/fabric/witnesses.ts';
 import { idsUpTo, orderersMax } from '../../../cli/machine/network-file.ts';
 import { withImpliedSettings } from '../../../cli/network/versions.ts';
-import { systemRuntime } from '../../../client/system-runtime.ts';
+import { systemRuntime } from '../../../client/transport/system-runtime.ts';
 import { orderResult, toSubmissionResult } from '../../../fabric/channels/order-result.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import {

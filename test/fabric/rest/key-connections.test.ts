@@ -9,7 +9,7 @@ import { parseDocument } from 'yaml';
 import { createFabricNetwork } from '../../../cli/fabric/create-network.ts';
 import { ordererFolder, restPort, settingsFile } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
-import { createKeyFetch, createRandomIdentity } from '../../../client/key-connection.ts';
+import { createKeyFetch, createRandomIdentity } from '../../../client/transport/key-connection.ts';
 import { reserveBasePort } from '../../networks/ports.ts';
 import { root } from '../../support/sources.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';

@@ -5,7 +5,7 @@ import t, { type Test } from 'tap';
 import { buildServer } from '../../../api/rest/server.ts';
 import { version } from '../../../base/version.ts';
 import { Client } from '../../../client/client.ts';
-import { createEnvelope } from '../../../client/create-envelope.ts';
+import { createEnvelope } from '../../../client/sign/create-envelope.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { verifyReceipt } from '../../../ledger/verify/receipt.ts';

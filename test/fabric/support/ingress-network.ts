@@ -19,7 +19,7 @@ import {
   restPort,
 } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
-import { createEnvelope } from '../../../client/create-envelope.ts';
+import { createEnvelope } from '../../../client/sign/create-envelope.ts';
 import type { readinessOf } from '../../../fabric/operations/health.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { reserveBasePort } from '../../networks/ports.ts';

@@ -17,7 +17,7 @@ import {
 } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import { createIdentity, identityFolder } from '../../../cli/fabric/organisation.ts';
-import { createEnvelope } from '../../../client/create-envelope.ts';
+import { createEnvelope } from '../../../client/sign/create-envelope.ts';
 import {
   type FabricRegistrar,
   openRegistrar,

@@ -3,7 +3,7 @@
  * has its key and its address. Updates take the way that Broadcast and `osnadmin` use.
  */
 import { randomBytes } from 'node:crypto';
-import { createEnvelope } from '../../../client/create-envelope.ts';
+import { createEnvelope } from '../../../client/sign/create-envelope.ts';
 import type { Channel } from '../../../fabric/channels/channel.ts';
 import { submitConfigUpdate } from '../../../fabric/channels/config-update.ts';
 import type { SubmissionResult } from '../../../fabric/channels/envelope-filters.ts';

@@ -4,7 +4,7 @@ import { hasTypesOf } from '../../../api/formats/json-schema.ts';
 import { claim as schema } from '../../../api/formats/json-types.ts';
 import { attempt } from '../../../base/attempt.ts';
 import { toHex } from '../../../base/text.ts';
-import { readClaim } from '../../../client/http-source.ts';
+import { readClaim } from '../../../client/transport/http-source.ts';
 import { claimMessage } from '../../../ledger/claim.ts';
 import type { Target } from '../target.ts';
 

@@ -1,7 +1,7 @@
 /** The headers in JSON that an orderer reads from another one. */
 import { strict as assert } from 'node:assert';
 import { toHex } from '../../../base/text.ts';
-import { decodeHeaders } from '../../../client/remote-chain.ts';
+import { decodeHeaders } from '../../../client/transport/remote-chain.ts';
 import { headerDer } from '../../../ledger/block.ts';
 import type { BlockHeader } from '../../../ledger/types.ts';
 import type { Target } from '../target.ts';

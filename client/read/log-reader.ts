@@ -1,26 +1,31 @@
 /** Reads the transparency log of a channel: proofs, checkpoints, and the policy that its configs give. */
-import { toBase64, toHex } from '../base/text.ts';
-import { computeEnvelopeId } from '../ledger/envelope.ts';
-import { equalBytes, fromUtf8 } from '../ledger/protobuf.ts';
-import { hasFormerKey, isForgeable } from '../ledger/verify/anchor.ts';
+import { toBase64, toHex } from '../../base/text.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { equalBytes, fromUtf8 } from '../../ledger/protobuf.ts';
+import { hasFormerKey, isForgeable } from '../../ledger/verify/anchor.ts';
 import {
   addSharedSignature,
   formatPolicy,
   identifyLog,
   proofsOffCause,
-} from '../proofs/chain-policy.ts';
-import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
-import { type Consistency, checkConsistency } from '../proofs/consistency.ts';
-import { consistencyProofOf, type Inclusion, rootOfInclusion } from '../proofs/merkle.ts';
-import { parseProof, proofBytesMax, verifyProof } from '../proofs/proof.ts';
-import { noteBytesMax } from '../proofs/signed-note.ts';
-import { type Rejected, toVerdict } from '../proofs/text-format.ts';
-import { formatTilePath, servedBytesOf, type Tile, TiledTree } from '../proofs/tiles.ts';
-import type { Trust } from './chain-verifier.ts';
-import { rootOf, type VerifiedConfig } from './light/configs.ts';
-import { witnessCount } from './light/witnesses.ts';
-import type { OrdererTurn, Reader } from './reader.ts';
-import { createProblemError, hasProblem, rejectedResponse, totalFailure } from './request.ts';
+} from '../../proofs/chain-policy.ts';
+import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../../proofs/checkpoint.ts';
+import { type Consistency, checkConsistency } from '../../proofs/consistency.ts';
+import { consistencyProofOf, type Inclusion, rootOfInclusion } from '../../proofs/merkle.ts';
+import { parseProof, proofBytesMax, verifyProof } from '../../proofs/proof.ts';
+import { noteBytesMax } from '../../proofs/signed-note.ts';
+import { type Rejected, toVerdict } from '../../proofs/text-format.ts';
+import { formatTilePath, servedBytesOf, type Tile, TiledTree } from '../../proofs/tiles.ts';
+import type { OrdererTurn, Reader } from '../ask/reader.ts';
+import { rootOf, type VerifiedConfig } from '../light/configs.ts';
+import { witnessCount } from '../light/witnesses.ts';
+import {
+  createProblemError,
+  hasProblem,
+  rejectedResponse,
+  totalFailure,
+} from '../transport/request.ts';
+import type { Trust } from '../verify/chain-verifier.ts';
 import { readPlace } from './verified-reads.ts';
 
 export class LogReader {

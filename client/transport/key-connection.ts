@@ -9,12 +9,12 @@ import {
   encodeKeyCertificate,
   type KeyIdentity,
   keyProtocols,
-} from '../api/formats/key-certificate.ts';
-import type { AddressGuard } from '../base/address-guard.ts';
-import { attempt } from '../base/attempt.ts';
-import { signerFromPem } from '../ledger/crypto/node.ts';
-import { privateKeyPemOfSeed } from '../ledger/ed25519-seed.ts';
-import { publicKeyId } from '../ledger/public-key.ts';
+} from '../../api/formats/key-certificate.ts';
+import type { AddressGuard } from '../../base/address-guard.ts';
+import { attempt } from '../../base/attempt.ts';
+import { signerFromPem } from '../../ledger/crypto/node.ts';
+import { privateKeyPemOfSeed } from '../../ledger/ed25519-seed.ts';
+import { publicKeyId } from '../../ledger/public-key.ts';
 import { createAgentFetch } from './agent-fetch.ts';
 import { type Credentials, createFetch } from './credentials.ts';
 import type { Fetch } from './request.ts';

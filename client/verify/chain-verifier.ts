@@ -4,37 +4,37 @@
  * the JSON with what was verified.
  */
 
-import { readContent } from '../api/formats/envelope-content.ts';
+import { readContent } from '../../api/formats/envelope-content.ts';
 import type {
   BlockJson,
   CreatorJson,
   HeaderEventJson,
   HeaderJson,
-} from '../api/formats/json-types.ts';
-import { formatPosition } from '../api/formats/positions.ts';
-import { fromBase64, fromHex, toHex } from '../base/text.ts';
-import { type Block, encodeBlock, parseBlock } from '../ledger/block.ts';
+} from '../../api/formats/json-types.ts';
+import { formatPosition } from '../../api/formats/positions.ts';
+import { fromBase64, fromHex, toHex } from '../../base/text.ts';
+import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
 import {
   certificateMetadata,
   parseCertificate,
   parseConsenterMetadata,
-} from '../ledger/certificate.ts';
-import type { ChannelConfig } from '../ledger/config/config.ts';
-import { describeCreator } from '../ledger/creator.ts';
-import type { Crypto } from '../ledger/crypto-interface.ts';
-import { computeEnvelopeId } from '../ledger/envelope.ts';
-import { equalBytes } from '../ledger/protobuf.ts';
-import { type Anchor, configFor, readAnchor } from '../ledger/verify/anchor.ts';
-import type { ChainHead } from '../ledger/verify/audit.ts';
+} from '../../ledger/certificate.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { describeCreator } from '../../ledger/creator.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { type Anchor, configFor, readAnchor } from '../../ledger/verify/anchor.ts';
+import type { ChainHead } from '../../ledger/verify/audit.ts';
 import {
   requireBlock,
   requireHeader,
   requireLink,
   requireProved,
   type SignedHeader as Signed,
-} from '../ledger/verify/block-rejection.ts';
-import { type Rejected, Rejection, toRejected } from '../ledger/verify/rejection.ts';
-import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
+} from '../../ledger/verify/block-rejection.ts';
+import { type Rejected, Rejection, toRejected } from '../../ledger/verify/rejection.ts';
+import { type Restarted, restartsOf } from '../../ledger/verify/restarts.ts';
 
 /** `genesis`: block 0 in stored form, or the file of an anchor, from a source that the application trusts. */
 export type Trust = { readonly crypto: Crypto; readonly genesis: Uint8Array };

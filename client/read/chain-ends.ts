@@ -2,11 +2,11 @@
  * Finds the two ends of the chain. A certificate shows that a block exists, but nothing in a block shows that it is the
  * newest one, or that those before it are pruned. So an end counts only if more orderers speak for it than may lie.
  */
-import type { HeaderJson } from '../api/formats/json-types.ts';
-import type { BlockName } from './arguments.ts';
-import { witnessedNumber } from './light/witnesses.ts';
-import type { AskOptions, Attempt, OrdererTurn, Reader } from './reader.ts';
-import { hasProblem, parseClaim, ResponseError } from './request.ts';
+import type { HeaderJson } from '../../api/formats/json-types.ts';
+import type { BlockName } from '../arguments.ts';
+import type { AskOptions, Attempt, OrdererTurn, Reader } from '../ask/reader.ts';
+import { witnessedNumber } from '../light/witnesses.ts';
+import { hasProblem, parseClaim, ResponseError } from '../transport/request.ts';
 import { blockNumberOf } from './transaction-json.ts';
 import { readBlock, readHeader } from './verified-reads.ts';
 

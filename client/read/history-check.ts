@@ -6,12 +6,17 @@
  * checkpoints of 2b+1 orderers are compared, and b+1 must agree.
  */
 
-import type { Consenter } from '../ledger/config/membership.ts';
-import type { Crypto } from '../ledger/crypto-interface.ts';
-import type { Place } from '../ledger/types.ts';
-import { type Reason, type Rejected, Rejection } from '../ledger/verify/rejection.ts';
-import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
-import { consenterKey, formatPolicy, identifyLog, originPrefix } from '../proofs/chain-policy.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
+import type { Place } from '../../ledger/types.ts';
+import { type Reason, type Rejected, Rejection } from '../../ledger/verify/rejection.ts';
+import { type Restarted, restartsOf } from '../../ledger/verify/restarts.ts';
+import {
+  consenterKey,
+  formatPolicy,
+  identifyLog,
+  originPrefix,
+} from '../../proofs/chain-policy.ts';
 import {
   type Checkpoint,
   hasOtherOrderer,
@@ -19,16 +24,16 @@ import {
   parseCheckpoint,
   restoreCheckpoint,
   verifyCheckpoint,
-} from '../proofs/checkpoint.ts';
-import { rootOfInclusion } from '../proofs/merkle.ts';
-import { openInclusion, proofBytesMax } from '../proofs/proof.ts';
-import { isMeantAsProof } from '../proofs/saved-text.ts';
-import type { Note } from '../proofs/signed-note.ts';
-import { requireText, toVerdict } from '../proofs/text-format.ts';
-import type { Trust } from './chain-verifier.ts';
-import { rootOf, type VerifiedConfig } from './light/configs.ts';
+} from '../../proofs/checkpoint.ts';
+import { rootOfInclusion } from '../../proofs/merkle.ts';
+import { openInclusion, proofBytesMax } from '../../proofs/proof.ts';
+import { isMeantAsProof } from '../../proofs/saved-text.ts';
+import type { Note } from '../../proofs/signed-note.ts';
+import { requireText, toVerdict } from '../../proofs/text-format.ts';
+import { rootOf, type VerifiedConfig } from '../light/configs.ts';
+import { rejectedResponse, totalFailure } from '../transport/request.ts';
+import type { Trust } from '../verify/chain-verifier.ts';
 import { type LogReader, throwNotLogged } from './log-reader.ts';
-import { rejectedResponse, totalFailure } from './request.ts';
 
 /**
  * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions. Only the

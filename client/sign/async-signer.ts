@@ -1,8 +1,8 @@
 /** Signers whose keys stay in WebCrypto or in a key service. */
-import { toBase64 } from '../base/text.ts';
-import { parseSignature, toLowSignature } from '../ledger/crypto/strict-ecdsa.ts';
-import type { KeyAlgorithm } from '../ledger/crypto-interface.ts';
-import { canonicalPem, parsePublicKey } from '../ledger/public-key.ts';
+import { toBase64 } from '../../base/text.ts';
+import { parseSignature, toLowSignature } from '../../ledger/crypto/strict-ecdsa.ts';
+import type { KeyAlgorithm } from '../../ledger/crypto-interface.ts';
+import { canonicalPem, parsePublicKey } from '../../ledger/public-key.ts';
 
 /** Every `Signer` is one, too. */
 export type AsyncSigner = {

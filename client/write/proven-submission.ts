@@ -1,22 +1,26 @@
 /** Submits data, waits for its certificate, and returns the transaction with its proof. */
-import type { TransactionJson } from '../api/formats/json-types.ts';
-import { toHex } from '../base/text.ts';
-import { headerViews, parseEnvelope } from '../ledger/envelope.ts';
-import { equalBytes } from '../ledger/protobuf.ts';
-import { requireKey, toDataBytes } from './arguments.ts';
-import type { AsyncSigner } from './async-signer.ts';
-import { createEnvelopeAsync, decodeEnvelope, type EnvelopeOptions } from './create-envelope.ts';
-import type { DataSubmitter } from './data-submission.ts';
-import { submitEnvelope } from './envelope-submission.ts';
-import { findByKey, type ProvenTransaction, proveSigned } from './prover.ts';
-import { type Reader, retryPauseMs } from './reader.ts';
+import type { TransactionJson } from '../../api/formats/json-types.ts';
+import { toHex } from '../../base/text.ts';
+import { headerViews, parseEnvelope } from '../../ledger/envelope.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { requireKey, toDataBytes } from '../arguments.ts';
+import { type Reader, retryPauseMs } from '../ask/reader.ts';
+import { findByKey, type ProvenTransaction, proveSigned } from '../read/prover.ts';
+import type { AsyncSigner } from '../sign/async-signer.ts';
+import {
+  createEnvelopeAsync,
+  decodeEnvelope,
+  type EnvelopeOptions,
+} from '../sign/create-envelope.ts';
 import {
   createProblemError,
   hasProblem,
   hasUnknownOutcome,
   withUnknownOutcome,
-} from './request.ts';
-import { systemRuntime } from './system-runtime.ts';
+} from '../transport/request.ts';
+import { systemRuntime } from '../transport/system-runtime.ts';
+import type { DataSubmitter } from './data-submission.ts';
+import { submitEnvelope } from './envelope-submission.ts';
 
 export type ProvenSubmission = Pick<
   EnvelopeOptions,

@@ -3,11 +3,11 @@
  * size of every response is bounded; the caller verifies the blocks.
  */
 import { setMaxListeners } from 'node:events';
-import type { ChainJson, HeaderJson } from '../api/formats/json-types.ts';
-import { withTimeout } from '../base/signals.ts';
-import { fromHex } from '../base/text.ts';
-import type { BlockHeader } from '../ledger/types.ts';
-import { channelBases, isBlockNumber } from './arguments.ts';
+import type { ChainJson, HeaderJson } from '../../api/formats/json-types.ts';
+import { withTimeout } from '../../base/signals.ts';
+import { fromHex } from '../../base/text.ts';
+import type { BlockHeader } from '../../ledger/types.ts';
+import { channelBases, isBlockNumber } from '../arguments.ts';
 import { httpSource } from './http-source.ts';
 import { type Fetch, hasProblem, onProblem, parseJson, readBody, request } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';

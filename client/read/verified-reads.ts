@@ -2,21 +2,21 @@
  * The reads of a client with `trust`. An orderer's response only tells where to look, and brings the bytes to verify.
  * Each result is built from a verified block.
  */
-import type { HeaderJson, TransactionJson } from '../api/formats/json-types.ts';
-import { toHex } from '../base/text.ts';
-import { parseBlockHeader } from '../ledger/block.ts';
-import { makeReceipt, type Receipt, rebuildBlock } from '../ledger/verify/receipt.ts';
-import { type BlockName, encodeBlockName } from './arguments.ts';
-import type { ProvedBlock } from './current-chain.ts';
-import { asBytes, type OrdererTurn, type Reader } from './reader.ts';
-import { findAgreed } from './rejections.ts';
+import type { HeaderJson, TransactionJson } from '../../api/formats/json-types.ts';
+import { toHex } from '../../base/text.ts';
+import { parseBlockHeader } from '../../ledger/block.ts';
+import { makeReceipt, type Receipt, rebuildBlock } from '../../ledger/verify/receipt.ts';
+import { type BlockName, encodeBlockName } from '../arguments.ts';
+import { asBytes, type OrdererTurn, type Reader } from '../ask/reader.ts';
+import { findAgreed } from '../ask/rejections.ts';
 import {
   createProblemError,
   parseClaim,
   ResponseError,
   rejectedResponse,
   UnsettledError,
-} from './request.ts';
+} from '../transport/request.ts';
+import type { ProvedBlock } from '../verify/current-chain.ts';
 import {
   blockNumberOf,
   type Decoding,

@@ -2,14 +2,14 @@
  * Submits data that an orderer signs. Two orderers would make two transactions of it. So the data goes to the next orderer
  * only if the last one has certainly not accepted it, or has named a place that the chain disproves.
  */
-import { headerKeyPattern, headerKeyRule } from '../api/formats/idempotency-keys.ts';
-import type { TransactionJson } from '../api/formats/json-types.ts';
-import { attempt } from '../base/attempt.ts';
-import { anySignal } from '../base/signals.ts';
-import { equalBytes } from '../ledger/protobuf.ts';
-import { isDigest } from './arguments.ts';
-import type { SubmitOptions } from './envelope-submission.ts';
-import { doubledMs, type OrdererTurn, type Reader } from './reader.ts';
+import { headerKeyPattern, headerKeyRule } from '../../api/formats/idempotency-keys.ts';
+import type { TransactionJson } from '../../api/formats/json-types.ts';
+import { attempt } from '../../base/attempt.ts';
+import { anySignal } from '../../base/signals.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { isDigest } from '../arguments.ts';
+import { doubledMs, type OrdererTurn, type Reader } from '../ask/reader.ts';
+import { blockNumberOf, describePlace, requireIndex } from '../read/transaction-json.ts';
 import {
   type Claimed,
   isRejection,
@@ -24,9 +24,9 @@ import {
   timeoutError,
   UnsettledError,
   withUnknownOutcome,
-} from './request.ts';
-import { systemRuntime } from './system-runtime.ts';
-import { blockNumberOf, describePlace, requireIndex } from './transaction-json.ts';
+} from '../transport/request.ts';
+import { systemRuntime } from '../transport/system-runtime.ts';
+import type { SubmitOptions } from './envelope-submission.ts';
 
 export type DataOptions = SubmitOptions & {
   /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */

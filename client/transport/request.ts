@@ -1,11 +1,11 @@
 /** Sends one request to one orderer and classifies its failures. */
 
-import type { ProblemJson } from '../api/formats/json-types.ts';
-import { anySignal } from '../base/signals.ts';
-import { concat, fromUtf8 } from '../ledger/protobuf.ts';
-import type { Reason } from '../ledger/verify/rejection.ts';
-import { parseExactJson } from './exact-json.ts';
-import { aggregate } from './light/source.ts';
+import type { ProblemJson } from '../../api/formats/json-types.ts';
+import { anySignal } from '../../base/signals.ts';
+import { concat, fromUtf8 } from '../../ledger/protobuf.ts';
+import type { Reason } from '../../ledger/verify/rejection.ts';
+import { aggregate } from '../light/source.ts';
+import { parseExactJson } from '../read/exact-json.ts';
 import { systemRuntime } from './system-runtime.ts';
 
 /** Maximum size of a problem, and of other responses without blocks or lists. */

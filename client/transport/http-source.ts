@@ -1,8 +1,8 @@
 /** Connects the light client to the REST interface of orderers. */
-import type { ChainJson, ClaimJson, HeaderJson } from '../api/formats/json-types.ts';
-import { splitList } from '../ledger/envelope.ts';
-import { isBlockNumber, isDigest } from './arguments.ts';
-import type { Source } from './light/source.ts';
+import type { ChainJson, ClaimJson, HeaderJson } from '../../api/formats/json-types.ts';
+import { splitList } from '../../ledger/envelope.ts';
+import { isBlockNumber, isDigest } from '../arguments.ts';
+import type { Source } from '../light/source.ts';
 import {
   type Fetch,
   type FetchOptions,

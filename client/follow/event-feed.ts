@@ -1,7 +1,7 @@
 /** Reads the server-sent events (WHATWG HTML §9.2) of one stream of one orderer. It verifies nothing. */
-import type { HeaderEventJson } from '../api/formats/json-types.ts';
-import { attempt } from '../base/attempt.ts';
-import { anySignal } from '../base/signals.ts';
+import type { HeaderEventJson } from '../../api/formats/json-types.ts';
+import { attempt } from '../../base/attempt.ts';
+import { anySignal } from '../../base/signals.ts';
 import {
   type Claimed,
   type Fetch,
@@ -9,8 +9,8 @@ import {
   request,
   timeoutError,
   UnsettledError,
-} from './request.ts';
-import { systemRuntime } from './system-runtime.ts';
+} from '../transport/request.ts';
+import { systemRuntime } from '../transport/system-runtime.ts';
 
 type FeedOptions = {
   readonly fetch: Fetch;

@@ -5,14 +5,13 @@
  * nothing, because a chain without transactions has no new blocks either. So after the time of silence the other orderers
  * are asked to report that block, and one that has it opens a stream of its own. The first valid block wins.
  */
-import type { ChainJson, HeaderEventJson, HeaderJson } from '../api/formats/json-types.ts';
-import type { KnownBlock } from '../api/formats/positions.ts';
-import { anySignal } from '../base/signals.ts';
-import { AbandonedBlockError } from './abandoned-blocks.ts';
-import { encodeBlockName } from './arguments.ts';
-import { EventFeed } from './event-feed.ts';
-import { witnessedNumber } from './light/witnesses.ts';
-import type { OrdererTurn, Reader } from './reader.ts';
+import type { ChainJson, HeaderEventJson, HeaderJson } from '../../api/formats/json-types.ts';
+import type { KnownBlock } from '../../api/formats/positions.ts';
+import { anySignal } from '../../base/signals.ts';
+import { encodeBlockName } from '../arguments.ts';
+import type { OrdererTurn, Reader } from '../ask/reader.ts';
+import { witnessedNumber } from '../light/witnesses.ts';
+import { blockNumberOf } from '../read/transaction-json.ts';
 import {
   type Claimed,
   onProblem,
@@ -20,9 +19,10 @@ import {
   ResponseError,
   smallBytesMax,
   UnsettledError,
-} from './request.ts';
-import { systemRuntime } from './system-runtime.ts';
-import { blockNumberOf } from './transaction-json.ts';
+} from '../transport/request.ts';
+import { systemRuntime } from '../transport/system-runtime.ts';
+import { AbandonedBlockError } from './abandoned-blocks.ts';
+import { EventFeed } from './event-feed.ts';
 
 export type StreamOptions = {
   /** The first block, by number or time. Default: `latest`, the newest one. */

@@ -2,19 +2,17 @@
  * Puts the questions of one client to its orderers, of which some may lie. The scheduler decides whom to ask, and when.
  * This file says when the answers suffice, and what a failure means.
  */
-import { faultModelOf } from '../ledger/fault-model.ts';
-import { channelBases, requireUrls } from './arguments.ts';
-import { CurrentChain } from './current-chain.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
+import { channelBases, requireUrls } from '../arguments.ts';
 import {
   type Question,
   type Round,
   responseMsMax,
   Scheduler,
   type Turn,
-} from './light/scheduler.ts';
-import { witnessesAmong } from './light/witnesses.ts';
-import type { ClientOptions } from './options.ts';
-import { confirmRejection, findSameProblems, rejectionsIn } from './rejections.ts';
+} from '../light/scheduler.ts';
+import { witnessesAmong } from '../light/witnesses.ts';
+import type { ClientOptions } from '../options.ts';
 import {
   type Fetch,
   type FetchOptions,
@@ -27,8 +25,10 @@ import {
   totalFailure,
   UnsettledError,
   withToken,
-} from './request.ts';
-import { systemRuntime } from './system-runtime.ts';
+} from '../transport/request.ts';
+import { systemRuntime } from '../transport/system-runtime.ts';
+import { CurrentChain } from '../verify/current-chain.ts';
+import { confirmRejection, findSameProblems, rejectionsIn } from './rejections.ts';
 
 /** Its source is the URL below which an orderer serves the channel. */
 export type OrdererTurn = Turn<string>;

@@ -1,6 +1,6 @@
 /** The clock and the randomness of Node or of a browser. The client uses no others, so a test can replace these. */
-import { toHex } from '../base/text.ts';
-import type { Runtime } from './light/scheduler.ts';
+import { toHex } from '../../base/text.ts';
+import type { Runtime } from '../light/scheduler.ts';
 
 export const systemRuntime: Runtime = {
   now: () => performance.now(),

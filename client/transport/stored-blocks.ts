@@ -1,5 +1,5 @@
 /** Fetches a range of blocks in stored form. The caller verifies them. */
-import { splitList } from '../ledger/envelope.ts';
+import { splitList } from '../../ledger/envelope.ts';
 import { type Fetch, type FetchOptions, fetchBody, ResponseError } from './request.ts';
 
 /**

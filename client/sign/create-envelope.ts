@@ -1,10 +1,10 @@
 /** Creates and decodes signed transactions, for applications and the command line. */
-import { readContent } from '../api/formats/envelope-content.ts';
-import { defaultMspId, normalisePem, writerNonceOf } from '../api/formats/idempotency-keys.ts';
-import type { CreatorJson } from '../api/formats/json-types.ts';
-import { toHex } from '../base/text.ts';
-import { describeCreator } from '../ledger/creator.ts';
-import type { Crypto, Signer } from '../ledger/crypto-interface.ts';
+import { readContent } from '../../api/formats/envelope-content.ts';
+import { defaultMspId, normalisePem, writerNonceOf } from '../../api/formats/idempotency-keys.ts';
+import type { CreatorJson } from '../../api/formats/json-types.ts';
+import { toHex } from '../../base/text.ts';
+import { describeCreator } from '../../ledger/creator.ts';
+import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import {
   computeEnvelopeId,
   creatorOf,
@@ -14,11 +14,11 @@ import {
   parseEnvelope,
   parseSerializedIdentity,
   serializedIdentity,
-} from '../ledger/envelope.ts';
-import { portableSha256 } from '../ledger/portable-hashes.ts';
-import { empty, getBytes } from '../ledger/protobuf.ts';
-import { proto } from '../ledger/protobuf-fields.ts';
-import { requireBytes, requireKey, toDataBytes } from './arguments.ts';
+} from '../../ledger/envelope.ts';
+import { portableSha256 } from '../../ledger/portable-hashes.ts';
+import { empty, getBytes } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
+import { requireBytes, requireKey, toDataBytes } from '../arguments.ts';
 import { type AsyncSigner, signStrictly } from './async-signer.ts';
 
 export type EnvelopeOptions = {

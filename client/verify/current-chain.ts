@@ -2,16 +2,31 @@
  * Verifies single blocks for a client with `trust`, under the configs that the light client has found. So a block
  * does not pass if a restart has abandoned it, or if it follows a restart that only a liar has.
  */
-import { describeHeader } from '../api/formats/header-json.ts';
-import type { HeaderJson } from '../api/formats/json-types.ts';
-import { toHex } from '../base/text.ts';
-import { parseBlock } from '../ledger/block.ts';
-import { parseCertificate } from '../ledger/certificate.ts';
-import type { ChannelConfig } from '../ledger/config/config.ts';
-import { readAnchor } from '../ledger/verify/anchor.ts';
-import type { SignedHeader } from '../ledger/verify/block-rejection.ts';
-import { verifyReceipt } from '../ledger/verify/receipt.ts';
-import { commonReason, type Reason } from '../ledger/verify/rejection.ts';
+import { describeHeader } from '../../api/formats/header-json.ts';
+import type { HeaderJson } from '../../api/formats/json-types.ts';
+import { toHex } from '../../base/text.ts';
+import { parseBlock } from '../../ledger/block.ts';
+import { parseCertificate } from '../../ledger/certificate.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
+import type { SignedHeader } from '../../ledger/verify/block-rejection.ts';
+import { verifyReceipt } from '../../ledger/verify/receipt.ts';
+import { commonReason, type Reason } from '../../ledger/verify/rejection.ts';
+import { configsUpTo, findEpoch, isAbandoned, type VerifiedConfig } from '../light/configs.ts';
+import { LightClient } from '../light/light-client.ts';
+import type { Turn } from '../light/scheduler.ts';
+import { isPruned, VerificationError } from '../light/source.ts';
+import type { Survey } from '../light/survey.ts';
+import type { ClientOptions } from '../options.ts';
+import { type HttpSource, httpSource } from '../transport/http-source.ts';
+import {
+  type Claimed,
+  type Fetch,
+  isTemporary,
+  ResponseError,
+  rejectedResponse,
+} from '../transport/request.ts';
+import { systemRuntime } from '../transport/system-runtime.ts';
 import {
   type ChainVerdict,
   ChainVerifier,
@@ -20,21 +35,6 @@ import {
   type VerifiedHeader,
   type VerifiedTransaction,
 } from './chain-verifier.ts';
-import { type HttpSource, httpSource } from './http-source.ts';
-import { configsUpTo, findEpoch, isAbandoned, type VerifiedConfig } from './light/configs.ts';
-import { LightClient } from './light/light-client.ts';
-import type { Turn } from './light/scheduler.ts';
-import { isPruned, VerificationError } from './light/source.ts';
-import type { Survey } from './light/survey.ts';
-import type { ClientOptions } from './options.ts';
-import {
-  type Claimed,
-  type Fetch,
-  isTemporary,
-  ResponseError,
-  rejectedResponse,
-} from './request.ts';
-import { systemRuntime } from './system-runtime.ts';
 
 /** A survey is used for this long. A restore and a restart take longer. */
 const surveyAgeMsMax = 1_000;

@@ -1,7 +1,7 @@
 /** Builds one rejection from those of several orderers, so that a liar chooses neither its code nor any of its members. */
-import type { ProblemJson } from '../api/formats/json-types.ts';
-import { isBlockNumber } from './arguments.ts';
-import { isRejection, ProblemError } from './request.ts';
+import type { ProblemJson } from '../../api/formats/json-types.ts';
+import { isBlockNumber } from '../arguments.ts';
+import { isRejection, ProblemError } from '../transport/request.ts';
 
 /** Equal for the rejections of correct orderers that have the same blocks. */
 function verdictOf({ status, code, id, block }: ProblemJson): string {

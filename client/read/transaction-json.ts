@@ -1,13 +1,13 @@
 /** Builds what the REST interface says about a transaction or a block, from a verified block alone. */
-import { readContent } from '../api/formats/envelope-content.ts';
-import { checkJsonText } from '../api/formats/json-text.ts';
-import type { BlockJson, ListedTransactionJson, PlaceJson } from '../api/formats/json-types.ts';
-import { toBase64 } from '../base/text.ts';
-import { decodeUtf8 } from '../ledger/protobuf.ts';
-import { isBlockNumber } from './arguments.ts';
-import type { ProvedBlock } from './current-chain.ts';
+import { readContent } from '../../api/formats/envelope-content.ts';
+import { checkJsonText } from '../../api/formats/json-text.ts';
+import type { BlockJson, ListedTransactionJson, PlaceJson } from '../../api/formats/json-types.ts';
+import { toBase64 } from '../../base/text.ts';
+import { decodeUtf8 } from '../../ledger/protobuf.ts';
+import { isBlockNumber } from '../arguments.ts';
+import { type Claimed, ResponseError, rejectedResponse } from '../transport/request.ts';
+import type { ProvedBlock } from '../verify/current-chain.ts';
 import { parseExactJson } from './exact-json.ts';
-import { type Claimed, ResponseError, rejectedResponse } from './request.ts';
 
 export type Decoding = 'base64' | 'text' | 'json';
 type BlockDetail = 'ids' | 'full' | 'none';

@@ -8,20 +8,23 @@ import {
   normalisePem,
   ordererNonceOf,
   writerNonceOf,
-} from '../api/formats/idempotency-keys.ts';
-import type { TransactionJson } from '../api/formats/json-types.ts';
-import { fromBase64, toHex } from '../base/text.ts';
-import type { Crypto } from '../ledger/crypto-interface.ts';
-import { headerViews, parseEnvelope, serializedIdentity } from '../ledger/envelope.ts';
-import { empty, equalBytes } from '../ledger/protobuf.ts';
-import type { Receipt } from '../ledger/verify/receipt.ts';
-import { parseEntry } from '../proofs/entry.ts';
-import { parseProof } from '../proofs/proof.ts';
-import { isDigest, requireCount, requireKey } from './arguments.ts';
-import { type DecodedEnvelope, decodeEnvelope, isSignedByCreator } from './create-envelope.ts';
-import { LogReader } from './log-reader.ts';
-import type { OrdererTurn, Reader } from './reader.ts';
-import { findAgreed } from './rejections.ts';
+} from '../../api/formats/idempotency-keys.ts';
+import type { TransactionJson } from '../../api/formats/json-types.ts';
+import { fromBase64, toHex } from '../../base/text.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
+import { headerViews, parseEnvelope, serializedIdentity } from '../../ledger/envelope.ts';
+import { empty, equalBytes } from '../../ledger/protobuf.ts';
+import type { Receipt } from '../../ledger/verify/receipt.ts';
+import { parseEntry } from '../../proofs/entry.ts';
+import { parseProof } from '../../proofs/proof.ts';
+import { isDigest, requireCount, requireKey } from '../arguments.ts';
+import type { OrdererTurn, Reader } from '../ask/reader.ts';
+import { findAgreed } from '../ask/rejections.ts';
+import {
+  type DecodedEnvelope,
+  decodeEnvelope,
+  isSignedByCreator,
+} from '../sign/create-envelope.ts';
 import {
   createProblemError,
   hasProblem,
@@ -30,7 +33,8 @@ import {
   ResponseError,
   rejectedResponse,
   totalFailure,
-} from './request.ts';
+} from '../transport/request.ts';
+import { LogReader } from './log-reader.ts';
 import { readReceipt } from './verified-reads.ts';
 
 export type ProvenTransaction = DecodedEnvelope & {

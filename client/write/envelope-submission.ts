@@ -9,17 +9,17 @@ import type {
   ProblemJson,
   TransactionJson,
   TransactionStage,
-} from '../api/formats/json-types.ts';
-import { attempt, messageOf } from '../base/attempt.ts';
-import { anySignal } from '../base/signals.ts';
-import { toHex } from '../base/text.ts';
-import { computeEnvelopeId, encodeList } from '../ledger/envelope.ts';
-import { portableSha256 } from '../ledger/portable-hashes.ts';
-import { equalBytes } from '../ledger/protobuf.ts';
-import { decodeEnvelope, isSignedByCreator } from './create-envelope.ts';
-import type { ProvedBlock } from './current-chain.ts';
-import type { OrdererTurn, Reader } from './reader.ts';
-import { confirmProblem, findAgreed } from './rejections.ts';
+} from '../../api/formats/json-types.ts';
+import { attempt, messageOf } from '../../base/attempt.ts';
+import { anySignal } from '../../base/signals.ts';
+import { toHex } from '../../base/text.ts';
+import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
+import { portableSha256 } from '../../ledger/portable-hashes.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import type { OrdererTurn, Reader } from '../ask/reader.ts';
+import { confirmProblem, findAgreed } from '../ask/rejections.ts';
+import { blockNumberOf, describePlace, requireIndex } from '../read/transaction-json.ts';
+import { decodeEnvelope, isSignedByCreator } from '../sign/create-envelope.ts';
 import {
   type Claimed,
   createProblemError,
@@ -35,9 +35,9 @@ import {
   totalFailure,
   UnsettledError,
   withUnknownOutcome,
-} from './request.ts';
-import { systemRuntime } from './system-runtime.ts';
-import { blockNumberOf, describePlace, requireIndex } from './transaction-json.ts';
+} from '../transport/request.ts';
+import { systemRuntime } from '../transport/system-runtime.ts';
+import type { ProvedBlock } from '../verify/current-chain.ts';
 
 export type SubmitOptions = {
   /** Default `certified`. With `trust`, `decided` waits for the certificate too, because nothing else proves a place. */

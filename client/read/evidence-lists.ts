@@ -1,6 +1,6 @@
-import { type Evidence, verifyEvidence } from '../ledger/verify/evidence.ts';
-import type { Reader } from './reader.ts';
-import { parseJson, type ResponseContent, ResponseError } from './request.ts';
+import { type Evidence, verifyEvidence } from '../../ledger/verify/evidence.ts';
+import type { Reader } from '../ask/reader.ts';
+import { parseJson, type ResponseContent, ResponseError } from '../transport/request.ts';
 
 /** Copies only the known members, so that no item is nested too deeply to be compared or printed. */
 function parseEvidence({ body }: ResponseContent): Evidence[] {

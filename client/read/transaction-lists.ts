@@ -2,14 +2,14 @@
  * Lists transactions. A client with `trust` reads the blocks of the range and filters them itself, so no orderer can forge
  * or omit a transaction. For a filter, it skips the blocks in which enough orderers find no match.
  */
-import { matchesFilter } from '../api/formats/envelope-content.ts';
-import type { ListedTransactionJson } from '../api/formats/json-types.ts';
-import { type BlockName, encodeBlockName, isBlockNumber } from './arguments.ts';
+import { matchesFilter } from '../../api/formats/envelope-content.ts';
+import type { ListedTransactionJson } from '../../api/formats/json-types.ts';
+import { type BlockName, encodeBlockName, isBlockNumber } from '../arguments.ts';
+import type { Attempt, OrdererTurn, Reader } from '../ask/reader.ts';
+import { findAgreed } from '../ask/rejections.ts';
+import { hasProblem, onProblem, parseJson, ResponseError } from '../transport/request.ts';
+import type { ProvedBlock } from '../verify/current-chain.ts';
 import { findLatest, findOldest } from './chain-ends.ts';
-import type { ProvedBlock } from './current-chain.ts';
-import type { Attempt, OrdererTurn, Reader } from './reader.ts';
-import { findAgreed } from './rejections.ts';
-import { hasProblem, onProblem, parseJson, ResponseError } from './request.ts';
 import { blockNumberOf, type Decoding, describeTransaction } from './transaction-json.ts';
 import { isTime, readHeader } from './verified-reads.ts';
 

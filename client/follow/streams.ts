@@ -1,23 +1,23 @@
 /** The streams of a client: blocks, headers and transactions. With `trust`, they are built from verified blocks. */
-import { matchesFilter } from '../api/formats/envelope-content.ts';
-import type { BlockJson, HeaderEventJson, HeaderJson } from '../api/formats/json-types.ts';
-import type { KnownBlock } from '../api/formats/positions.ts';
-import { attempt } from '../base/attempt.ts';
-import { fromBase64 } from '../base/text.ts';
-import { empty } from '../ledger/protobuf.ts';
-import { isBlockNumber, requirePosition } from './arguments.ts';
+import { matchesFilter } from '../../api/formats/envelope-content.ts';
+import type { BlockJson, HeaderEventJson, HeaderJson } from '../../api/formats/json-types.ts';
+import type { KnownBlock } from '../../api/formats/positions.ts';
+import { attempt } from '../../base/attempt.ts';
+import { fromBase64 } from '../../base/text.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import { isBlockNumber, requirePosition } from '../arguments.ts';
+import type { Reader } from '../ask/reader.ts';
+import { findLatest, findOldest } from '../read/chain-ends.ts';
+import { blockNumberOf, describeBlock, describeHeaderEvent } from '../read/transaction-json.ts';
+import { requireNamed } from '../read/verified-reads.ts';
+import { rebuildBlock, type VerifiedTransaction } from '../verify/chain-verifier.ts';
+import type { ProvedBlock } from '../verify/current-chain.ts';
 import {
   BlockStream,
   type StreamOptions,
   type StreamRequest,
   streamRetryMs,
 } from './block-stream.ts';
-import { findLatest, findOldest } from './chain-ends.ts';
-import { rebuildBlock, type VerifiedTransaction } from './chain-verifier.ts';
-import type { ProvedBlock } from './current-chain.ts';
-import type { Reader } from './reader.ts';
-import { blockNumberOf, describeBlock, describeHeaderEvent } from './transaction-json.ts';
-import { requireNamed } from './verified-reads.ts';
 
 export type TransactionStreamOptions = Pick<
   StreamOptions,
