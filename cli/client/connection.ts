@@ -120,12 +120,8 @@ export function parseUrl(text: string): string {
 export const findDefaultGenesis = (): Uint8Array | undefined =>
   channelInUrls() === undefined ? findLocalGenesis() : undefined;
 
-const printedDoubts = new Set<string>();
-
-/** A command must work while too few orderers are left to confirm its result, and says that once. */
-function warnOnce(why: string): void {
-  if (!printedDoubts.has(why)) console.error(`The result is not proved: ${why}.`);
-  printedDoubts.add(why);
+function failOnDoubt(why: string): never {
+  throw new Failure('unreachable', `The result is not proved: ${why}.`);
 }
 
 /** Creates a client, which verifies if it has a block 0. It fails at once if no orderer is running, but waits for orderers that restart later. */
@@ -139,8 +135,7 @@ export function createClient(
     isFirstArchive,
     firstRetryMs: 0,
     onRestart: printRestart,
-    onDoubt: warnOnce,
-    ...(genesis && { trust: { crypto: nodeCrypto, genesis } }),
+    ...(genesis ? { trust: { crypto: nodeCrypto, genesis } } : { onDoubt: failOnDoubt }),
   });
 }
 

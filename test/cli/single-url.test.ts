@@ -160,7 +160,7 @@ for (const [name, served, submitted, sendBlock, status, warning] of [
   ['does not exist', backup, ordered, undefined, 503, /^$/],
   ['lacks the transaction', abandoned, ordered, undefined, 503, /^$/],
   ['has no certificate', ordered, ordered, unsigned, 503, /^$/],
-  ['is refused', backup, ordered, () => problemResponse(401, 'no-credentials'), 200, /not proved/],
+  ['is refused', backup, ordered, () => problemResponse(401, 'no-credentials'), 200, /^$/],
   ['is of another network', foreign, foreign, undefined, 200, /another block 0/],
 ] as const)
   t.test(`single URL: submit finds out that the named block ${name}`, async (t) => {
