@@ -223,6 +223,12 @@ const entries = {
     remedy:
       'Retry. With `outcome: unknown`, the transaction may be ordered: repeat it with the same `Idempotency-Key`.',
   },
+  'sidecar-refused': {
+    status: 503,
+    title: 'The sidecar cannot use the orderers with its credentials, its key or its settings',
+    remedy:
+      'Keep the request, and repeat it. `detail` and the log of the sidecar tell its operator the cause.',
+  },
   'pool-full': {
     status: 503,
     title: 'This orderer has no capacity for more transactions at the moment',
