@@ -1,5 +1,5 @@
 /** Requests with a token, a private CA or a client certificate, in Node. */
-import { createAgentFetch } from './agent-fetch.ts';
+import { createAgentFetch } from './node-fetch.ts';
 import { type Fetch, withToken } from './request.ts';
 
 /** Certificates and keys are in PEM format. */

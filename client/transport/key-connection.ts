@@ -15,7 +15,7 @@ import { attempt } from '../../base/attempt.ts';
 import { signerFromPem } from '../../ledger/crypto/node.ts';
 import { privateKeyPemOfSeed } from '../../ledger/ed25519-seed.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
-import { createAgentFetch } from './agent-fetch.ts';
+import { createAgentFetch } from './node-fetch.ts';
 import { type Credentials, createFetch } from './credentials.ts';
 import type { Fetch } from './request.ts';
 

@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import t from 'tap';
 import { BrowserAccess } from '../../api/http/browser-access.ts';
 import { buildServer } from '../../api/rest/server.ts';
-import { createAgentFetch } from '../../client/transport/agent-fetch.ts';
+import { createAgentFetch } from '../../client/transport/node-fetch.ts';
 import { globalFetch } from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { FakePort } from '../support/fake-port.ts';
