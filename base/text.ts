@@ -1,49 +1,22 @@
 /** Converts bytes to hex and base64 and back, and checks texts, without any Node API. */
+import { attempt } from './attempt.ts';
 
-const digits = new TextEncoder().encode('0123456789abcdef');
-const decoder = new TextDecoder();
-
-/**
- * Decodes one buffer of digits. Concatenating them one by one would take about 50 times the
- * string's length in memory.
- */
-export function toHex(bytes: Uint8Array): string {
-  const text = new Uint8Array(2 * bytes.length);
-  for (let index = 0; index < bytes.length; index++) {
-    const byte = bytes[index] as number;
-    text[2 * index] = digits[byte >> 4] as number;
-    text[2 * index + 1] = digits[byte & 15] as number;
-  }
-  return decoder.decode(text);
-}
+export const toHex = (bytes: Uint8Array): string => bytes.toHex();
 
 /** Undefined unless the text consists of whole pairs of lowercase hex digits. */
-export function fromHex(text: string): Uint8Array | undefined {
-  if (!/^([0-9a-f]{2})*$/.test(text)) return undefined;
-  const bytes = new Uint8Array(text.length / 2);
-  for (let index = 0; index < bytes.length; index++) {
-    bytes[index] = Number.parseInt(text.slice(2 * index, 2 * index + 2), 16);
-  }
-  return bytes;
-}
+export const fromHex = (text: string): Uint8Array | undefined =>
+  text.length % 2 === 0 && !/[^0-9a-f]/.test(text) ? Uint8Array.fromHex(text) : undefined;
 
 /** Base64 with padding (RFC 4648). */
-export function toBase64(bytes: Uint8Array): string {
-  const chunk = 0x6000; // a multiple of 3, and below the limit of arguments for one call
-  let text = '';
-  for (let at = 0; at < bytes.length; at += chunk) {
-    text += btoa(String.fromCharCode(...bytes.subarray(at, at + chunk)));
-  }
-  return text;
-}
+export const toBase64 = (bytes: Uint8Array): string => bytes.toBase64();
 
 /** Undefined unless the text is padded base64 without white space. */
 export function fromBase64(text: string): Uint8Array | undefined {
-  if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text)) return undefined;
-  const binary = atob(text);
-  const bytes = new Uint8Array(binary.length);
-  for (let index = 0; index < bytes.length; index++) bytes[index] = binary.charCodeAt(index);
-  return bytes;
+  const bytes = attempt(() => Uint8Array.fromBase64(text));
+  // The decoder skips white space, and does without padding. Either gives another length.
+  const paddingLength = text.endsWith('==') ? 2 : Number(text.endsWith('='));
+  const isPlain = text.length % 4 === 0 && bytes?.length === (3 * text.length) / 4 - paddingLength;
+  return isPlain ? bytes : undefined;
 }
 
 /** Throws a TypeError for half of a surrogate pair. UTF-8 has no form for it, and encoders would silently replace it. */

@@ -25,7 +25,7 @@ function bundle(folder, { buildSync }) {
     absWorkingDir: import.meta.dirname,
     bundle: true,
     minify: true,
-    target: ['es2023', 'chrome123', 'firefox124', 'safari17.5'],
+    target: ['chrome140', 'firefox133', 'safari18.2'],
     tsconfigRaw: {},
     logLevel: 'silent',
     write: false,
