@@ -1,9 +1,6 @@
 /**
  * `node .ci/client-package.mjs FOLDER` writes the package `@verbatim-bft/client` into that folder, from the compiled
- * modules. The libraries of `@noble` are bundled, because as whole packages they would take it beyond 5 MB.
- *
- * `undici` stays a dependency, with the one version that was tested. So `npm audit` sees it in an application, which
- * can replace it with `overrides`, and a bundler for browsers leaves it out.
+ * modules. The libraries of `@noble` are bundled, because as whole packages they would take it beyond 5 MB. It needs no others.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -33,7 +30,6 @@ const manifest = {
     '.': { types: './index.d.ts', browser: './browser.js', default: './node.js' },
     './package.json': './package.json',
   },
-  dependencies: versionsOf(['undici']),
   devDependencies: versionsOf(bundled),
 };
 
@@ -44,7 +40,6 @@ try {
       absWorkingDir: root,
       entryPoints: [`out/package/${entry}.js`],
       outfile: join(folder, `${platform}.js`),
-      external: Object.keys(manifest.dependencies),
       ...{ platform, bundle: true, format: 'esm' },
     });
   joinDeclarations(

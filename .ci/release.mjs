@@ -136,7 +136,7 @@ async function readClientManifest(folder, { version }) {
   const file = join(folder, `verbatim-bft-client-${version}.tgz`);
   const args = ['--extract', '--to-stdout', '--file', file, 'package/package.json'];
   const manifest = JSON.parse(await runOrFail('tar', args));
-  return { ...manifest, dependencies: { ...manifest.dependencies, ...manifest.devDependencies } };
+  return { ...manifest, dependencies: manifest.devDependencies };
 }
 
 function writeChecksums(folder) {

@@ -1,6 +1,6 @@
 /** The options of a `Client`. */
 import type { OperatorRestart } from '../ledger/verify/restarts.ts';
-import type { Fetch } from './transport/request.ts';
+import type { Fetch } from './transport/fetch.ts';
 import type { Trust } from './verify/chain-verifier.ts';
 
 export type ClientOptions = {

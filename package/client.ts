@@ -40,7 +40,7 @@ export {
 } from '../client/sign/create-envelope.ts';
 export type { Credentials } from '../client/transport/credentials.ts';
 export { createFetch } from '../client/transport/credentials.ts';
-export type { Fetch } from '../client/transport/request.ts';
+export type { Fetch } from '../client/transport/fetch.ts';
 export { ProblemError } from '../client/transport/request.ts';
 export type {
   ChainVerdict,

@@ -444,14 +444,36 @@ type ClientOptions = {
     readonly isFirstArchive?: boolean;
 };
 
-/** The part of `fetch` that the client uses. */
-type Fetch = (url: string, init: FetchInit) => Promise<Response>;
+/** Without a response, it rejects with the reason of its signal, or with a TypeError that has a `cause`. */
+type Fetch = (url: string, init: FetchInit) => Promise<Reply>;
 
+/** The part of `fetch` that the client uses. Browsers have it, and `node-fetch.ts` gives it to Node. */
 type FetchInit = {
     readonly method?: string;
     readonly headers?: Readonly<Record<string, string>>;
     readonly body?: Uint8Array;
     readonly signal?: AbortSignal;
+};
+
+/** Every `Response` is one. */
+type Reply = {
+    readonly ok: boolean;
+    readonly status: number;
+    readonly headers: {
+        get(name: string): string | null;
+    };
+    readonly body: ReplyBody | null;
+};
+
+/** `value` is undefined at the end. */
+type ReplyBody = {
+    getReader(): {
+        read(): Promise<{
+            readonly value?: Uint8Array | undefined;
+        }>;
+        cancel(): Promise<void>;
+    };
+    cancel(): Promise<void>;
 };
 
 /** `genesis`: block 0 in stored form, or the file of an anchor, from a source that the application trusts. */
@@ -878,6 +900,7 @@ declare function decodeEnvelope(envelope: Uint8Array): DecodedEnvelope;
 
 /** Certificates and keys are in PEM format. */
 type Credentials = {
+    /** One that begins with `vbk_` is not sent. It is proved as a key, which no orderer can use at another one. */
     readonly token?: string | undefined;
     /** The CAs of the orderers' certificates. Default: those that Node trusts. */
     readonly ca?: string | undefined;
@@ -886,7 +909,7 @@ type Credentials = {
     readonly key?: string | undefined;
 };
 
-/** Returns `fetch` with these credentials, for the option `fetch` of a `Client`. */
+/** Returns the option `fetch` of a `Client` with these credentials. */
 declare function createFetch(credentials: Credentials): Fetch;
 
 /** The orderer rejected the request. `/problems/{code}` on any orderer explains the code. */

@@ -299,15 +299,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'api/http/': { imports: ['api/', 'base/limits/', 'node:'] },
   'api/pages/': { imports: [...apiTypes, 'node:'] },
   'client/': {
-    imports: [
-      'client/light/',
-      'api/formats/',
-      'proofs',
-      ...pureLedger,
-      'ledger/crypto/',
-      'undici',
-      'node:',
-    ],
+    imports: ['client/light/', 'api/formats/', 'proofs', ...pureLedger, 'ledger/crypto/', 'node:'],
   },
   'client/light/': { imports: pureLedger },
   api: { imports: ['api/formats/'], types: ['proofs', ...pureLedger] },

@@ -28,6 +28,7 @@ const coordinationBase: Paths = ['coordination/state/', 'coordination/wire/'];
 
 /** Programs and the client library: no other file imports them. */
 const entries = [
+  'client/transport/browser-platform.ts',
   'api/answers.ts',
   'client/client.ts',
   'dashboard/boot.ts',

@@ -15,7 +15,6 @@ const exceptions = {
   'base/json-fault.ts': 'the errors of JSON.parse',
   'cli/backup/restore.ts': 'the errors of LevelDB',
   'cli/fabric/orderer-client.ts': "Fabric's Broadcast, which has no status for an unknown outcome",
-  'cli/network/orderers.ts': 'the error of fetch for a blocked port',
   'ledger/store/level-database.ts': 'the errors of LevelDB',
   'orderer/observability/log-output.ts': 'any cause of an error, so that it is not printed twice',
 };

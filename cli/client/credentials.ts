@@ -6,20 +6,14 @@ import { AddressGuard } from '../../base/address-guard.ts';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import type { Credentials } from '../../client/transport/credentials.ts';
+import { type AnyCredentials, fetchWith } from '../../client/transport/credentials.ts';
+import { type Fetch, withToken } from '../../client/transport/fetch.ts';
 import {
-  type AnyCredentials,
   createRandomIdentity,
-  fetchWith,
   firstAccepted,
   identityOfToken,
 } from '../../client/transport/key-connection.ts';
-import {
-  type Fetch,
-  globalFetch,
-  isTlsFailure,
-  setDefaultFetch,
-  withToken,
-} from '../../client/transport/request.ts';
+import { isTlsFailure, plainFetch, setDefaultFetch } from '../../client/transport/request.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import {
   type Introduction,
@@ -199,13 +193,13 @@ function setCredentials(credentials: Credentials, orderer: OwnOrderer | undefine
 function toFetch(credentials: AnyCredentials): Fetch {
   // Without TLS, `fetchWith` would call the default `fetch`, which this one becomes.
   if (!('identity' in credentials) && (credentials.ca ?? credentials.certificate) === undefined)
-    return withToken(credentials.token, globalFetch);
+    return withToken(credentials.token, plainFetch);
   const send = fetchWith(credentials);
   if (!('certified' in credentials)) return send;
   // An HTTP proxy or an earlier version takes no key. It is then asked without credentials, and never gets the token.
   return (url, init) =>
     send(url, init).catch((error) => {
-      if (url.startsWith('http:') && isTlsFailure(error)) return globalFetch(url, init);
+      if (url.startsWith('http:') && isTlsFailure(error)) return plainFetch(url, init);
       throw error;
     });
 }

@@ -4,13 +4,8 @@ import { type ChannelJson, channels as channelsSchema } from '../../api/formats/
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
-import {
-  defaultFetch,
-  type FetchInit,
-  parseJson,
-  readBody,
-  readProblem,
-} from '../../client/transport/request.ts';
+import type { FetchInit } from '../../client/transport/fetch.ts';
+import { defaultFetch, parseJson, readBody, readProblem } from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import { empty } from '../../ledger/protobuf.ts';

@@ -10,6 +10,7 @@ import type {
 } from '../../api/formats/json-types.ts';
 import * as schemas from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
+import type { Reply } from '../../client/transport/fetch.ts';
 import { defaultFetch, ResponseError, readBody, request } from '../../client/transport/request.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
@@ -39,7 +40,7 @@ export async function fetchJson<T>(
 }
 
 /** Control characters in its texts are replaced, because commands print them. */
-async function readJson<T>(response: Response): Promise<T> {
+async function readJson<T>(response: Reply): Promise<T> {
   const body = await readBody(response, responseBytesMax);
   return JSON.parse(fromUtf8(body), (name, value) =>
     typeof value === 'string' && name !== 'publicKey' ? value.replace(/\p{Cc}/gu, '?') : value,

@@ -89,7 +89,7 @@ export async function fetchChannelState(
     requestHealth(url).catch(reasonOf),
     fetchHeight(url),
   ]);
-  if (typeof health === 'string') return unreachableState(url, id, health);
+  if (typeof health === 'string') return { state: 'unreachable', why: `no response: ${health}` };
   const why = notReadyReasons(health);
   if (health.status === 'pass') return { state: 'ready', why, height };
   const { history, consenter, counter, quorum, recovering } = health.checks;
@@ -113,16 +113,6 @@ export async function fetchChannelState(
     needsConfig: isUnusableCounter(cluster?.counter),
     needsRestart: quorum?.needsRestart === true,
   };
-}
-
-function unreachableState(url: string, id: number, reason: string): OrdererState {
-  // The Fetch standard blocks about 80 ports, such as 6000 and 10080. Node's error for them has no code.
-  const deadEnd =
-    reason === 'bad port'
-      ? `Orderer ${id} has port ${new URL(url).port}, to which browsers and Node.js send no HTTP requests. Stop the network, and start it with another VERBATIM_BASE_PORT.`
-      : undefined;
-
-  return { state: 'unreachable', why: `no response: ${reason}`, deadEnd };
 }
 
 /** Limits the channels whose causes one line names. */

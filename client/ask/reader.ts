@@ -13,8 +13,10 @@ import {
 } from '../light/scheduler.ts';
 import { witnessesAmong } from '../light/witnesses.ts';
 import type { ClientOptions } from '../options.ts';
+import type { Fetch } from '../transport/fetch.ts';
+import { platform } from '../transport/platform.ts';
 import {
-  type Fetch,
+  defaultFetch,
   type FetchOptions,
   fetchBody,
   isRejection,
@@ -24,7 +26,6 @@ import {
   rejectedResponse,
   totalFailure,
   UnsettledError,
-  withToken,
 } from '../transport/request.ts';
 import { systemRuntime } from '../transport/system-runtime.ts';
 import { CurrentChain } from '../verify/current-chain.ts';
@@ -179,15 +180,18 @@ export class Reader {
   }
 }
 
-function fetchOf({ orderers, token, fetch, credentials = {} }: ClientOptions): Fetch {
+const senderOf = ({ token, fetch }: Pick<ClientOptions, 'token' | 'fetch'>): Fetch =>
+  token === undefined ? (fetch ?? defaultFetch) : platform.addToken(token, fetch);
+
+function fetchOf({ orderers, credentials = {}, ...common }: ClientOptions): Fetch {
   const baseOf = (url: string): string => `${url.replace(/\/$/, '')}/v1/`;
   const own = Object.entries(credentials).map(([url, each]) => {
     // After a typing error, that orderer would get the common token.
     if (!orderers.map(baseOf).includes(baseOf(url)))
       throw new TypeError(`credentials has ${url}, which is not one of orderers`);
-    return { base: baseOf(url), send: withToken(each.token, each.fetch) };
+    return { base: baseOf(url), send: senderOf(each) };
   });
-  const common = withToken(token, fetch);
-  if (own.length === 0) return common;
-  return (url, init) => (own.find(({ base }) => url.startsWith(base))?.send ?? common)(url, init);
+  const send = senderOf(common);
+  if (own.length === 0) return send;
+  return (url, init) => (own.find(({ base }) => url.startsWith(base))?.send ?? send)(url, init);
 }

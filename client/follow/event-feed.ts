@@ -2,9 +2,9 @@
 import type { HeaderEventJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { anySignal } from '../../base/signals.ts';
+import type { Fetch, ReplyBody } from '../transport/fetch.ts';
 import {
   type Claimed,
-  type Fetch,
   ResponseError,
   request,
   timeoutError,
@@ -78,7 +78,7 @@ const eventLengthMax = 64 << 20;
  * the time for each chunk. Throws when the connection fails.
  */
 export async function* readEvents(
-  body: ReadableStream<Uint8Array>,
+  body: ReplyBody,
   waitFor: <T>(chunk: Promise<T>) => Promise<T>,
 ): AsyncGenerator<ServerEvent, void, void> {
   const decoder = new TextDecoder();
@@ -87,8 +87,8 @@ export async function* readEvents(
   let lastCharacter = '';
   try {
     for (;;) {
-      const { done, value } = await waitFor(reader.read());
-      if (done) return;
+      const { value } = await waitFor(reader.read());
+      if (value === undefined) return;
       const chunk = decoder.decode(value, { stream: true });
       text += chunk;
       if (text.length > eventLengthMax)

@@ -3,8 +3,8 @@ import type { ChainJson, ClaimJson, HeaderJson } from '../../api/formats/json-ty
 import { splitList } from '../../ledger/envelope.ts';
 import { isBlockNumber, isDigest } from '../arguments.ts';
 import type { Source } from '../light/source.ts';
+import type { Fetch } from './fetch.ts';
 import {
-  type Fetch,
   type FetchOptions,
   fetchBody,
   onProblem,

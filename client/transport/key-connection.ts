@@ -3,6 +3,7 @@
  * connection, so unlike a token, the orderer that gets it cannot use it at another one.
  */
 import { createHmac, randomUUID, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import { isIP, Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import {
@@ -15,23 +16,20 @@ import { attempt } from '../../base/attempt.ts';
 import { signerFromPem } from '../../ledger/crypto/node.ts';
 import { privateKeyPemOfSeed } from '../../ledger/ed25519-seed.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
-import { createAgentFetch } from './node-fetch.ts';
-import { type Credentials, createFetch } from './credentials.ts';
-import type { Fetch } from './request.ts';
+import type { Fetch } from './fetch.ts';
+import { createSocketFetch } from './node-fetch.ts';
 
-type KeyCredentials = {
+export type KeyCredentials = {
   readonly identity: KeyIdentity;
   /** With this, the server of an `https` URL needs a certificate of these CAs, or of those that Node trusts. */
-  readonly certified?: Pick<Credentials, 'ca'> | undefined;
+  readonly certified?: { readonly ca?: string | undefined } | undefined;
   /** For addresses from the chain. */
   readonly guard?: AddressGuard | undefined;
   /** A `publicKeyId`. With it, `createKeyFetch` sends requests only to a server that proves that key. */
   readonly serverKey?: string | undefined;
 };
 
-export type AnyCredentials = Credentials | KeyCredentials;
-
-/** Commands and gateways do not send a token that begins like this, and prove `identityOfToken` instead. */
+/** Clients in Node do not send a token that begins like this, and prove `identityOfToken` instead. */
 export const keyTokenPrefix = 'vbk_';
 
 const handshakeTimeoutMs = 10_000;
@@ -89,33 +87,27 @@ function serverKeyOf(socket: TLSSocket): string {
   return publicKey.export({ type: 'spki', format: 'der' }).toString('hex');
 }
 
-/** No redirect is followed: a faulty orderer could otherwise choose the requests that another one gets. */
 export function createKeyFetch(credentials: KeyCredentials): Fetch {
   const { serverKey } = credentials;
-  return createAgentFetch('manual', (url, callback) => {
-    const socket = connectByKey(url, credentials);
-    const fail = (why: string, code: string) =>
-      socket.destroy(Object.assign(new Error(why), { code }));
-    const timer = setTimeout(
-      () => fail('the handshake has timed out', 'UND_ERR_CONNECT_TIMEOUT'),
-      handshakeTimeoutMs,
-    ).unref();
-    const onError = (error: Error): void => {
-      clearTimeout(timer);
-      callback(error, null);
-    };
-    socket.on('error', () => {}).once('error', onError);
-    socket.once('secureConnect', () => {
-      if (serverKey !== undefined && attempt(() => serverKeyOf(socket as TLSSocket)) !== serverKey)
-        return void fail('it has another key than the channel config lists', 'OTHER_KEY');
-      clearTimeout(timer);
-      callback(null, socket.off('error', onError));
+  return createSocketFetch(async (url) => {
+    const socket = connectByKey(url, credentials).on('error', () => {});
+    const onTimeout = () =>
+      socket.destroy(
+        Object.assign(new Error('the handshake has timed out'), {
+          code: 'ETIMEDOUT',
+          syscall: 'connect',
+        }),
+      );
+    const timer = setTimeout(onTimeout, handshakeTimeoutMs).unref();
+    await once(socket, 'secureConnect').finally(() => clearTimeout(timer));
+    if (serverKey === undefined || attempt(() => serverKeyOf(socket as TLSSocket)) === serverKey)
+      return socket;
+    socket.destroy();
+    throw Object.assign(new Error('it has another key than the channel config lists'), {
+      code: 'OTHER_KEY',
     });
   });
 }
-
-export const fetchWith = (credentials: AnyCredentials): Fetch =>
-  'identity' in credentials ? createKeyFetch(credentials) : createFetch(credentials);
 
 /** Sends a request in one way after the other, until the orderer accepts the credentials. */
 export function firstAccepted(ways: readonly Fetch[]): Fetch {

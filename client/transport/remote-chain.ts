@@ -8,8 +8,9 @@ import { withTimeout } from '../../base/signals.ts';
 import { fromHex } from '../../base/text.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
 import { channelBases, isBlockNumber } from '../arguments.ts';
+import type { Fetch } from './fetch.ts';
 import { httpSource } from './http-source.ts';
-import { type Fetch, hasProblem, onProblem, parseJson, readBody, request } from './request.ts';
+import { hasProblem, onProblem, parseJson, readBody, request } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 
 /** An orderer without a new block responds after this time. */

@@ -6,6 +6,8 @@ import { concat, fromUtf8 } from '../../ledger/protobuf.ts';
 import type { Reason } from '../../ledger/verify/rejection.ts';
 import { aggregate } from '../light/source.ts';
 import { parseExactJson } from '../read/exact-json.ts';
+import type { Fetch, Reply } from './fetch.ts';
+import { platform } from './platform.ts';
 import { systemRuntime } from './system-runtime.ts';
 
 /** Maximum size of a problem, and of other responses without blocks or lists. */
@@ -76,24 +78,10 @@ export class UnsettledError extends ResponseError {
 export const rejectedResponse = (reason: Reason, message: string, isTemporary = false) =>
   Object.assign(new ResponseError(message, isTemporary), { reason });
 
-export type FetchInit = {
-  readonly method?: string;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: Uint8Array;
-  readonly signal?: AbortSignal;
-};
+/** It has no credentials. */
+export const plainFetch: Fetch = (url, init) => platform.fetch(url, init);
 
-/** The part of `fetch` that the client uses. */
-export type Fetch = (url: string, init: FetchInit) => Promise<Response>;
-
-/**
- * Looks `fetch` up for each request, and calls it as a browser requires: not as a method. The header tells an orderer that
- * this is no web page, for which browsers drop it. Node 26 adds it by itself only for HTTPS and loopback.
- */
-export const globalFetch: Fetch = (url, init) =>
-  fetch(url, { ...init, headers: { ...init.headers, 'sec-fetch-mode': 'cors' } } as RequestInit);
-
-let chosenFetch = globalFetch;
+let chosenFetch = plainFetch;
 
 /** Sends the requests whose caller names no `fetch`. */
 export const defaultFetch: Fetch = (url, init) => chosenFetch(url, init);
@@ -101,13 +89,6 @@ export const defaultFetch: Fetch = (url, init) => chosenFetch(url, init);
 /** For the command line, all of whose requests have the same credentials. The package does not export it. */
 export function setDefaultFetch(send: Fetch): void {
   chosenFetch = send;
-}
-
-/** Returns `send` with the header `Authorization`, if there is a token. */
-export function withToken(token: string | undefined, send: Fetch = defaultFetch): Fetch {
-  if (token === undefined) return send;
-  const authorization = `Bearer ${token}`;
-  return (url, init) => send(url, { ...init, headers: { ...init.headers, authorization } });
 }
 
 export type RequestOptions = {
@@ -135,7 +116,7 @@ export async function request(
     headers,
     signal,
   }: RequestOptions,
-): Promise<Response> {
+): Promise<Reply> {
   const response = await fetch(url, {
     method: type === undefined ? 'GET' : 'POST',
     headers: { accept, ...(type !== undefined && { 'content-type': type }), ...headers },
@@ -154,7 +135,7 @@ export async function request(
 }
 
 /** Undefined if the response is not a problem document. */
-export async function readProblem(response: Response): Promise<ProblemJson | undefined> {
+export async function readProblem(response: Reply): Promise<ProblemJson | undefined> {
   try {
     const problem = JSON.parse(fromUtf8(await readBody(response, smallBytesMax)));
     const isProblem = typeof problem?.code === 'string' && typeof problem.status === 'number';
@@ -183,7 +164,7 @@ function foreignResponse(url: string, status: number, contentType: string): Resp
 
 /** Reads a whole body. Throws if it is longer than `bytesMax` or incomplete. */
 export async function readBody(
-  { body }: Response,
+  { body }: Reply,
   bytesMax: number,
   onBytes?: (count: number) => void,
 ): Promise<Uint8Array> {
@@ -205,7 +186,7 @@ export async function readBody(
 
 export type ResponseContent = {
   readonly status: number;
-  readonly headers: Pick<Headers, 'get'>;
+  readonly headers: Reply['headers'];
   readonly body: Uint8Array;
 };
 
@@ -309,12 +290,9 @@ export function isTemporary(error: unknown): boolean {
   return causesOf(error).some((cause) => cause === undefined || isConnectionFailure(cause));
 }
 
-/**
- * Node 26 reports a connection that ends within a body as an error of its HTTP parser. That error has empty `data`,
- * whereas one for an invalid response has the offending bytes there.
- */
-const isConnectionFailure = ({ syscall, code, name, data }: Cause): boolean =>
-  !!syscall || !!code?.startsWith('UND_ERR_') || (name === 'HTTPParserError' && data === '');
+/** An application may pass Node's `fetch`, which reports a connection that ends within a body as an error of its parser without `data`. */
+const isConnectionFailure = ({ syscall, code = '', name, data }: Cause): boolean =>
+  !!syscall || /^(ECONNRESET|UND_ERR_)/.test(code) || (name === 'HTTPParserError' && data === '');
 
 /** An orderer that has stalled sends 408 although the request came in time, and one that is full sends 429. */
 const isOverloadStatus = (status: number): boolean => status === 408 || status === 429;

@@ -1,6 +1,7 @@
 /** Fetches a range of blocks in stored form. The caller verifies them. */
 import { splitList } from '../../ledger/envelope.ts';
-import { type Fetch, type FetchOptions, fetchBody, ResponseError } from './request.ts';
+import type { Fetch } from './fetch.ts';
+import { type FetchOptions, fetchBody, ResponseError } from './request.ts';
 
 /**
  * Orderers end a response at about 4 MiB; only a single larger block exceeds that. The request fails after `timeoutMs`

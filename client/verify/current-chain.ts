@@ -18,10 +18,10 @@ import type { Turn } from '../light/scheduler.ts';
 import { isPruned, VerificationError } from '../light/source.ts';
 import type { Survey } from '../light/survey.ts';
 import type { ClientOptions } from '../options.ts';
+import type { Fetch } from '../transport/fetch.ts';
 import { type HttpSource, httpSource } from '../transport/http-source.ts';
 import {
   type Claimed,
-  type Fetch,
   isTemporary,
   ResponseError,
   rejectedResponse,

@@ -1,8 +1,8 @@
 /** The connections of `node-connection.ts`, which speak HTTP/1.1 without Node's client. */
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { tlsOptionsOf } from '../../client/transport/credentials.ts';
-import { type AnyCredentials, connectByKey } from '../../client/transport/key-connection.ts';
+import { type AnyCredentials, tlsOptionsOf } from '../../client/transport/credentials.ts';
+import { connectByKey } from '../../client/transport/key-connection.ts';
 
 /**
  * Connects to the server of a URL. All bytes arrive in `buffer`, so that a read allocates nothing and

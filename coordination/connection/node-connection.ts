@@ -3,9 +3,10 @@
  * milliseconds, and `fetch` takes several times the CPU for each. It repeats and verifies nothing.
  */
 
+import { type AnyCredentials, fetchWith } from '../../client/transport/credentials.ts';
+import type { Fetch } from '../../client/transport/fetch.ts';
 import { httpSource } from '../../client/transport/http-source.ts';
-import { type AnyCredentials, fetchWith } from '../../client/transport/key-connection.ts';
-import { type Fetch, readBody } from '../../client/transport/request.ts';
+import { readBody } from '../../client/transport/request.ts';
 import { toFailure } from './http-response.ts';
 import { PostSocket } from './post-socket.ts';
 import { type BlockListener, readStoredStream } from './stored-stream.ts';

@@ -6,7 +6,7 @@
  * time are bounded, and the connection is closed after any response of another form.
  */
 import type { Socket } from 'node:net';
-import type { AnyCredentials } from '../../client/transport/key-connection.ts';
+import type { AnyCredentials } from '../../client/transport/credentials.ts';
 import { ResponseError } from '../../client/transport/request.ts';
 import { type HttpResponse, headerIn, ResponseReader } from './http-response.ts';
 import { beginRequest, openHttpSocket } from './http-socket.ts';

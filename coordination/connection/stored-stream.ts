@@ -1,5 +1,5 @@
 /** Reads `/blocks/stored/stream` of one orderer, and hands each block over in the read that completes it. */
-import type { AnyCredentials } from '../../client/transport/key-connection.ts';
+import type { AnyCredentials } from '../../client/transport/credentials.ts';
 import { ResponseError } from '../../client/transport/request.ts';
 import { empty, readVarint } from '../../ledger/protobuf.ts';
 import { toFailure } from './http-response.ts';

@@ -8,8 +8,7 @@ import type { AddressInfo } from 'node:net';
 import t from 'tap';
 import { BrowserAccess } from '../../api/http/browser-access.ts';
 import { buildServer } from '../../api/rest/server.ts';
-import { createAgentFetch } from '../../client/transport/node-fetch.ts';
-import { globalFetch } from '../../client/transport/request.ts';
+import { plainFetch, readBody } from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { FakePort } from '../support/fake-port.ts';
 
@@ -91,10 +90,8 @@ t.test('browser access: our client may use any host name without TLS', async (t)
   );
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.teardown(() => server.close());
-  // `fetch` does not see that this address is on loopback.
   const url = `http://[::ffff:127.0.0.1]:${(server.address() as AddressInfo).port}`;
-  for (const send of [globalFetch, createAgentFetch('manual', {})])
-    t.equal(await (await send(url, {})).text(), '');
+  t.equal((await readBody(await plainFetch(url, {}), Infinity)).length, 0);
 });
 
 t.test('browser access: pages of the orderer itself, under its known names', async (t) => {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../client/client.ts';
 import { readEvents } from '../../client/follow/event-feed.ts';
-import type { FetchInit } from '../../client/transport/request.ts';
+import type { FetchInit } from '../../client/transport/fetch.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
 import { makeEvidence } from '../../ledger/verify/evidence.ts';

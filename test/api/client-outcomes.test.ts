@@ -1,7 +1,8 @@
 /** The client library reports no rejection for a transaction that may be ordered. `fetch` is a mock. */
 import t from 'tap';
 import { Client } from '../../client/client.ts';
-import { type FetchInit, hasUnknownOutcome, ProblemError } from '../../client/transport/request.ts';
+import type { FetchInit } from '../../client/transport/fetch.ts';
+import { hasUnknownOutcome, ProblemError } from '../../client/transport/request.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
 

@@ -1,4 +1,5 @@
 /** Key connections at the port of the API: who is let in, and what a server learns from a client. */
+
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
@@ -8,6 +9,7 @@ import { attachmentBytesMax } from '../../api/formats/key-certificate.ts';
 import { AddressGuard } from '../../base/address-guard.ts';
 import { Client } from '../../client/client.ts';
 import { createFetch } from '../../client/transport/credentials.ts';
+import type { Fetch, FetchInit } from '../../client/transport/fetch.ts';
 import {
   createKeyFetch,
   createKeyIdentity,
@@ -16,7 +18,7 @@ import {
   identityOfToken,
   keyTokenPrefix,
 } from '../../client/transport/key-connection.ts';
-import type { Fetch, FetchInit } from '../../client/transport/request.ts';
+import { readBody } from '../../client/transport/request.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 import { policyOf, startGuardedApi, testClients } from './guarded-api.ts';
@@ -31,7 +33,7 @@ const data = { method: 'POST', headers: { 'content-type': 'text/plain' }, body: 
 /** The status, or the code of the error. */
 const ask = (send: Fetch, url: string, path = '/v1/chain', init: FetchInit = {}) =>
   send(url + path, init).then(
-    (response) => response.arrayBuffer().then(() => response.status),
+    (response) => readBody(response, Infinity).then(() => response.status),
     (error) => error.cause.code,
   );
 

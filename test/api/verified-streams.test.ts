@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap';
 import { Client } from '../../client/client.ts';
 import type { TransactionStreamOptions } from '../../client/follow/streams.ts';
-import type { Fetch } from '../../client/transport/request.ts';
+import type { Fetch } from '../../client/transport/fetch.ts';
 import { ChainVerifier } from '../../client/verify/chain-verifier.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../ledger/crypto/portable.ts';

@@ -1,9 +1,11 @@
 /** Tests how commands fetch the config that an administrator's change is based on. */
+
 import { writeFileSync } from 'node:fs';
 import t, { type Test } from 'tap';
 import { toHex } from '../../base/text.ts';
 import { fetchConfig } from '../../cli/channel/administration.ts';
 import { channelUrl, genesisFile } from '../../cli/network/home.ts';
+import { platform } from '../../client/transport/platform.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
@@ -30,7 +32,7 @@ t.test(
 
 /** Orderers of version 0.4 that serve these chains, at the URLs of the channel `name`. */
 function mockOrderers(t: Test, chains: readonly TwinChain[], name?: string): string[] {
-  t.intercept(globalThis, 'fetch', {
+  t.intercept(platform, 'fetch', {
     value: async (target: URL | string, init?: RequestInit) => {
       const [, index, ...path] = new URL(target).pathname.split('/');
       const { blocks, genesis } = chains[Number(index)]!;

@@ -1,7 +1,7 @@
 /** A client that has tried for hours still reaches an orderer that comes back. */
 import t from 'tap';
 import { Client } from '../../client/client.ts';
-import type { Fetch } from '../../client/transport/request.ts';
+import type { Fetch } from '../../client/transport/fetch.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 import { VirtualTime } from './search/virtual-time.ts';
 

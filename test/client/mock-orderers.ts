@@ -1,6 +1,7 @@
 /** REST servers for the chains of a test, behind a replaced `fetch`. No request reaches a socket. */
 import type { Test } from 'tap';
 import { toHex } from '../../base/text.ts';
+import { platform } from '../../client/transport/platform.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { members } from '../support/model-chain.ts';
@@ -38,7 +39,7 @@ export async function mockOrderers(t: Test, chains: readonly TwinChain[]) {
     });
     return port;
   });
-  t.intercept(globalThis, 'fetch', {
+  t.intercept(platform, 'fetch', {
     value: async (target: string, init: RequestInit) => {
       const { origin, pathname, search } = new URL(target);
       asked.add(origin);

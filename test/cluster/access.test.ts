@@ -14,6 +14,7 @@ import { readSettings, settingsFile, writeJson } from '../../cli/network/orderer
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import { type Credentials, createFetch } from '../../client/transport/credentials.ts';
+import { readBody } from '../../client/transport/request.ts';
 import { advised } from '../networks/advice.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { startNetwork } from '../networks/network.ts';
@@ -165,7 +166,10 @@ t.test('TLS: is checked, turned on, and renewed without a restart', async (t) =>
     `https://localhost:${operationsPort(network, 1)}/metrics`,
     {},
   );
-  t.match(await metrics.text(), /^verbatim_certificate_expiry_timestamp_seconds \d{10}$/m);
+  t.match(
+    Buffer.from(await readBody(metrics, Infinity)).toString(),
+    /^verbatim_certificate_expiry_timestamp_seconds \d{10}$/m,
+  );
 
   const commonName = async (port: number) => {
     const socket = connect({ host: '127.0.0.1', servername: 'localhost', port, ca });

@@ -26,7 +26,7 @@ import {
 } from '../../cli/network/home.ts';
 import { Client } from '../../client/client.ts';
 import { createFetch } from '../../client/transport/credentials.ts';
-import { globalFetch, setDefaultFetch } from '../../client/transport/request.ts';
+import { plainFetch, setDefaultFetch } from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
@@ -82,7 +82,7 @@ async function restartHalfConverted(t: Test, file: string): Promise<void> {
   useCredentials();
   await orderUpdate((await checkProposal(readProposal([file]))).changes[0]!);
   delete process.env['VERBATIM_HOME'];
-  setDefaultFetch(globalFetch);
+  setDefaultFetch(plainFetch);
   t.match(await alpha.run(['rekey']), { code: 7, stderr: /consortium propose members/ });
   const anchors = ['main', 'old'].map((name) => join(folder, `${name}.anchor`));
   for (const [index, flags] of [[], ['--channel', 'old']].entries())

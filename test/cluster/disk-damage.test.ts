@@ -22,7 +22,7 @@ import { writePidFile } from '../../cli/machine/processes.ts';
 import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
-import { ProblemError, request } from '../../client/transport/request.ts';
+import { ProblemError, readBody, request } from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { Arena } from '../../orderer/journal/arena.ts';
 import { decodeHeader, Group, groupSize, sectorBytes } from '../../orderer/journal/group.ts';
@@ -133,7 +133,7 @@ async function readBlock(number: number): Promise<Uint8Array> {
     try {
       const accept = 'application/octet-stream';
       const response = await request(`${url}/v1/blocks/${number}`, { accept });
-      return new Uint8Array(await response.arrayBuffer());
+      return await readBody(response, Infinity);
     } catch (error) {
       if (!(error instanceof ProblemError && error.code === 'damaged-block')) throw error;
       await sleep(5);

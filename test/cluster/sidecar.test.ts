@@ -67,8 +67,6 @@ t.test('applications: the client installs in an empty project, and runs its exam
   const run = (program: string, ...args: string[]) =>
     execFileSync(program, args, { cwd: project, encoding: 'utf8' });
   run(process.execPath, join(root, '.ci/client-package.mjs'), packed);
-  // Its one dependency comes from this checkout, so that the test needs no registry.
-  run('tar', '-czf', join(packed, 'undici.tgz'), '-C', join(root, 'node_modules'), 'undici');
   writeFileSync(join(project, 'package.json'), '{"type":"module"}');
   run(
     'npm',

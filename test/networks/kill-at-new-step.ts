@@ -69,7 +69,7 @@ watchChange('rm', ([path]) =>
 for (const name of ['spawn', 'spawnSync', 'execFile'])
   watch(childProcess, name, ([program]) => `start ${program}`);
 
-subscribe('undici:request:headers', (message) => {
+subscribe('http.client.response.finish', (message) => {
   const { method, path } = (message as { request: { method: string; path: string } }).request;
   if (method === 'POST' && path.includes('/transactions')) reachStep(`answer to ${path}`);
 });
@@ -106,7 +106,7 @@ function watchFinerSteps(): void {
     return change && `wait after: ${change}`;
   };
   watch(timers, 'setTimeout', describeWait);
-  subscribe('undici:request:create', () => {
+  subscribe('http.client.request.created', () => {
     const description = describeWait();
     if (description !== undefined) reachStep(description);
   });

@@ -43,18 +43,6 @@ await (await CoordinationClient.connect({ gateways, sasl: { user: 'a', password:
 
 const changes = [...describeProcess()]
   .filter(([name, value]) => before.get(name) !== 'lazy' && !Object.is(before.get(name), value))
-  .map(([name]) => name)
-  // Node sets these itself when its `fetch` is loaded.
-  .filter((name) => !name.startsWith('globalThis.Symbol(undici.globalDispatcher.'));
+  .map(([name]) => name);
 
-const server = http.createServer((request, response) => request.pipe(response));
-await events.once(server.listen(0, '127.0.0.1'), 'listening');
-const init = { method: 'POST', body: 'own', headers: { 'content-length': '3' } };
-const answer = await fetch(`http://127.0.0.1:${server.address().port}`, init).then(
-  (response) => response.text(),
-  ({ cause }) => cause.message,
-);
-server.close().closeAllConnections();
-const dispatcher = globalThis[Symbol.for('undici.globalDispatcher.1')];
-const isOurs = dispatcher instanceof (await import('undici')).Dispatcher;
-console.log(JSON.stringify({ changes, answer, isOurs, refusal }));
+console.log(JSON.stringify({ changes, refusal }));

@@ -18,8 +18,6 @@ t.test("library: changes nothing in its user's process, and leaves nothing open"
   const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { env: {} });
   t.strictSame(JSON.parse(stdout), {
     changes: [],
-    answer: 'own',
-    isOurs: false,
     refusal: 'sasl-required',
   });
   t.equal(stderr, '');

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskFolder } from '../../../base/io/disk.ts';
 import { makeDurable } from '../../../base/io/durable-folder.ts';
-import type { Fetch } from '../../../client/transport/request.ts';
+import type { Fetch } from '../../../client/transport/fetch.ts';
 import type { ChannelConfig } from '../../../ledger/config/config.ts';
 import { admitsOrderer } from '../../../ledger/consortium/member-update.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';

@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import { type ChannelSummary, type Check, type Port, passesAll } from '../../../api/port.ts';
 import { version } from '../../../base/version.ts';
-import type { Fetch } from '../../../client/transport/request.ts';
+import type { Fetch } from '../../../client/transport/fetch.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
 import { checkOrdererKeys } from '../../files/identity.ts';
 import type { Log } from '../../observability/log.ts';

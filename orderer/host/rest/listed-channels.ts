@@ -4,7 +4,7 @@
  */
 import { withTimeout } from '../../../base/signals.ts';
 import { toHex } from '../../../base/text.ts';
-import type { Fetch } from '../../../client/transport/request.ts';
+import type { Fetch } from '../../../client/transport/fetch.ts';
 import { fetchStoredBlock } from '../../../client/transport/stored-blocks.ts';
 import type { ChannelConfig } from '../../../ledger/config/config.ts';
 import { memberOf } from '../../../ledger/config/consortium.ts';

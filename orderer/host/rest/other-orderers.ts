@@ -5,9 +5,9 @@
 
 import { existsSync } from 'node:fs';
 import { formatAddress } from '../../../base/text.ts';
+import type { Fetch } from '../../../client/transport/fetch.ts';
 import { createKeyFetch, firstAccepted } from '../../../client/transport/key-connection.ts';
 import { RemoteChain } from '../../../client/transport/remote-chain.ts';
-import type { Fetch } from '../../../client/transport/request.ts';
 import type { ChannelConfig } from '../../../ledger/config/config.ts';
 import type { Consenter } from '../../../ledger/config/membership.ts';
 import { publicKeyId } from '../../../ledger/public-key.ts';

@@ -1,8 +1,9 @@
 /** How a REST orderer calls the API of other orderers. Token and CAs follow their files. */
 import { existsSync } from 'node:fs';
 import { refusedAddressCode } from '../../../base/address-guard.ts';
-import { createFetch } from '../../../client/transport/credentials.ts';
-import { type Fetch, isTlsFailure, reasonOf } from '../../../client/transport/request.ts';
+import { fetchWith } from '../../../client/transport/credentials.ts';
+import type { Fetch } from '../../../client/transport/fetch.ts';
+import { isTlsFailure, reasonOf } from '../../../client/transport/request.ts';
 import { LiveFiles } from '../../files/live-files.ts';
 import { readCertificates, readToken } from '../../files/tls-files.ts';
 import type { Log } from '../../observability/log.ts';
@@ -16,7 +17,7 @@ export function openPeerCredentials(
   return new LiveFiles({
     files: [api.tokenFile, ...(caFile === undefined ? [] : [caFile])],
     read: () =>
-      createFetch({
+      fetchWith({
         token: existsSync(api.tokenFile) ? readToken(api.tokenFile) : undefined,
         ca: caFile === undefined ? undefined : readCertificates(caFile),
       }),

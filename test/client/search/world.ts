@@ -1,6 +1,6 @@
 /** The orderers of one schedule: one liar of four or two of seven, and a second condition among the correct ones. */
 import { randomBytes } from 'node:crypto';
-import type { Fetch } from '../../../client/transport/request.ts';
+import type { Fetch } from '../../../client/transport/fetch.ts';
 import { transactionIdOf, Writer } from '../../support/fake-port.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import { TwinChain } from '../../support/twin-chain.ts';
