@@ -5,24 +5,25 @@
 import { statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../base/failure.ts';
-import { type FollowedPosition, positionBefore } from './followed-position.ts';
-import { isJson, splitLines } from './lines.ts';
+import { EarlierFiles, identityOf } from './followed-earlier-files.ts';
+import { passLines, type Submit } from './followed-lines.ts';
+import { type BlockState, findKeptPlace, newestOf } from './followed-marks.ts';
+import { type FollowedPosition, positionBefore, type ReadFile } from './followed-position.ts';
 import { type Extent, hashedBytes, LogFile } from './log-file.ts';
 import {
   findRotated,
+  isSameFile,
   listRotated,
+  locateLog,
   openRotated,
   type RotatedFile,
   stateOf,
   timeAfterRotations,
 } from './rotated-files.ts';
-import { findPassedFile, PathWatch } from './unread-files.ts';
+import { findFileBeforeFirst, findPassedFile, type NextFile, PathWatch } from './unread-files.ts';
 
 /** The time between two looks at a file that has not grown. A rotation counts as complete after one without changes. */
 export const pollMs = 200;
-
-/** `bytes`: without the line feed. `number`: from 1 in each file. */
-export type Line = { readonly bytes: Buffer; readonly number: number; readonly fileIndex: number };
 
 type FollowerPort = {
   store(position: FollowedPosition): Promise<void>;
@@ -30,18 +31,14 @@ type FollowerPort = {
   onLoss(message: string): void;
 };
 
-/** Resolves when the lines are certified, to the new `block` of the position. */
-type Submit = (lines: readonly Line[]) => Promise<string | undefined>;
-
 export class FollowedFile {
   readonly #path: string;
   readonly #port: FollowerPort;
   readonly #watch: PathWatch;
+  readonly #earlier: EarlierFiles;
   #position: FollowedPosition;
   /** The file of the position, which may have been rotated. Undefined while it has to be searched for. */
   #file: LogFile | undefined;
-  /** The file `left` of the position. It stays open, because it may be moved or deleted while a writer still has it. */
-  #leftFile: LogFile | undefined;
   /** The bytes after the last whole line of that file. */
   #rest: Buffer = Buffer.alloc(0);
   /** True if the file at the path was seen without the lines of the position, so that equal ones in it are new. */
@@ -57,6 +54,11 @@ export class FollowedFile {
     this.#position = position;
     this.#port = port;
     this.#watch = new PathWatch(path);
+    this.#earlier = new EarlierFiles(path, {
+      position: () => this.#position,
+      update: (changes) => this.#update(changes),
+      onLoss: (message) => port.onLoss(message),
+    });
   }
 
   /** True if the file ends within a line. */
@@ -64,9 +66,37 @@ export class FollowedFile {
     return this.#rest.length > 0;
   }
 
+  /** A chain that has this block has all lines that are known to be certified. */
+  get newestBlock(): string | undefined {
+    const { earlier, forgottenBlock } = this.#position;
+    const marks = [this.#position, ...earlier].flatMap((file) => file.marks);
+    return newestOf([forgottenBlock, ...marks.map(({ block }) => block)]);
+  }
+
+  /** Goes back in each file to before the lines that a restore has abandoned. */
+  async rewind(stateOfBlock: (block: string) => Promise<BlockState>): Promise<void> {
+    const rewound = async <File extends ReadFile>(file: File): Promise<File> => {
+      const kept = await findKeptPlace(file.marks, stateOfBlock);
+      if (kept?.passed !== undefined)
+        this.#port.onLoss(
+          `A restore may have abandoned ${kept.passed} of ${this.#path}, with --index ${file.fileIndex}. They are not submitted again, because a pruned block may have them.`,
+        );
+      return kept === undefined ? file : { ...file, ...kept.place, marks: kept.marks };
+    };
+    const earlier = await Array.fromAsync(this.#position.earlier, rewound);
+    const position = { ...(await rewound(this.#position)), earlier };
+    const { forgottenBlock: block } = position;
+    if (block === undefined || (await stateOfBlock(block)) !== 'abandoned')
+      return this.#update(position);
+    this.#port.onLoss(
+      `A restore has abandoned block ${block}, so the chain may lack lines of earlier files of ${this.#path}, which are not submitted again. \`verbatim get tx --idempotency-key\` shows which lines it has.`,
+    );
+    await this.#update({ ...position, forgottenBlock: undefined });
+  }
+
   /** Takes one step. It may pass lines to `submit`, and goes past them if that resolves. False if nothing is left to do. */
   async advance(submit: Submit): Promise<boolean> {
-    await this.#checkLeftFile();
+    await this.#earlier.catchUp(submit);
     const { extent, offset, line, modifiedMs } = this.#position;
     const file = this.#file;
     if (extent === undefined) return this.#enterNextFile();
@@ -85,72 +115,63 @@ export class FollowedFile {
     this.#rest = rest;
     if (whole.length === 0) return !file.isAt(this.#path) && this.#enterNextFile();
     await this.#update({ extent: grown, modifiedMs: Math.max(modifiedMs, changedMs) });
-    const lines = this.#linesOf(whole);
-    const block = await submit(lines);
-    await this.#update({ offset: end, line: line + lines.length, carried: '', block });
+    await this.#update(
+      await passLines(this.#position, whole, submit, () => this.#reportUnfinished()),
+    );
     return true;
   }
 
   async close(): Promise<void> {
     this.#watch.close();
-    await this.#leftFile?.close();
+    await this.#earlier.close();
     await this.#use(undefined);
   }
 
-  /** One worker of a program may write to the new file while another has not noticed the rotation yet. */
-  async #checkLeftFile(): Promise<void> {
-    if (this.#position.left === undefined) return;
-    const { inode, content } = this.#position.left;
-    const list = () => listRotated(this.#path, inode).filter((each) => each.inode === inode);
-    this.#leftFile ??= (await findRotated(list(), inode, content))?.file;
-    if (this.#leftFile !== undefined) {
-      if ((await this.#leftFile.size()) <= content.end) return;
-      this.#port.onLoss(
-        `A program has written to a rotated file of ${this.#path} after another had begun the new one. What that file has from byte ${content.end} on is not submitted.`,
-      );
-    }
-    await this.#update({ left: undefined });
-  }
-
-  /** A file can have the same bytes again after a truncation, such as a heading. Its copy shows that if it goes on otherwise. */
+  /** A file can have the same bytes again after a truncation, such as a heading. A copy shows that if it goes on otherwise. */
   async #isRefilled(file: LogFile, extent: Extent): Promise<boolean> {
     const copies = this.#list('').filter(({ isNumbered }) => isNumbered);
     const state = stateOf(copies);
     if (state === this.#comparedState || !file.isAt(this.#path)) return false;
-    const copy = (await findRotated(copies, '', extent))?.file;
-    const content = await copy?.readExtent(extent.start, await copy.size());
-    await copy?.close();
-    if (content !== undefined && !(await file.has(content))) return true;
+    for (const entry of copies) {
+      const copy = await openRotated(entry);
+      const isCopy = copy !== undefined && (await copy.has(extent));
+      const content = isCopy ? await copy.readExtent(extent.start, await copy.size()) : undefined;
+      await copy?.close();
+      if (content !== undefined && !(await file.has(content))) return true;
+      // A heading alone would be in each file.
+      if (copy === undefined && entry.isCompressed && this.#hasOneLine(extent))
+        this.#reportDoubt(`${entry.path} has another compression than gzip`);
+    }
     this.#comparedState = state;
     return false;
   }
 
-  #linesOf(whole: Buffer): Line[] {
-    const { line, fileIndex, carried } = this.#position;
-    const lines = splitLines(whole);
-    const [first = whole] = lines;
-    // A whole JSON object shows that the writer has begun a new line, and has left the old one unfinished.
-    if (carried !== '' && first[0] === 0x7b && isJson(first)) this.#reportUnfinished();
-    else lines[0] = Buffer.concat([Buffer.from(carried, 'base64'), first]);
-    return lines.map((bytes, at) => ({ bytes, number: line + at + 1, fileIndex }));
+  #hasOneLine({ tail }: Extent): boolean {
+    return tail === this.#position.firstLine;
   }
 
   /** Searches for the file that has the lines of the position, after a start or a truncation. */
   async #findFile(extent: Extent): Promise<boolean> {
-    const { inode, isCopied } = this.#position;
+    const { isCopied } = this.#position;
     const current = await LogFile.open(this.#path);
-    const isSameInode = current?.inode === inode;
+    const isSameInode =
+      current !== undefined && isSameFile(this.#position, current.inode, await current.bornMs());
     const continues = !this.#isTruncated && !isCopied && (await current?.has(extent)) === true;
     if (continues && isSameInode) return this.#use(current);
     const head = (await current?.readExtent(extent.start, extent.end))?.head;
     await current?.close();
     const rotated = await this.#listSettled();
     if (rotated === undefined) return true;
-    const own = await findRotated(rotated, inode, extent);
+    const own = await findRotated(rotated, { ...this.#position, extent });
     // Without a rotated one, an editor or a copying tool has replaced the file.
     const file = own?.file ?? (continues ? await LogFile.open(this.#path) : undefined);
     if (file !== undefined) {
-      await this.#update({ inode: file.inode, isCopied: isCopied || isSameInode });
+      if (own === undefined && this.#hasOneLine(extent))
+        this.#reportDoubt(
+          'it was replaced by a file with the same first line, and the old one is gone',
+        );
+      const modifiedMs = Math.max(this.#position.modifiedMs, own ? 0 : await file.bornMs());
+      await this.#update({ inode: file.inode, isCopied: isCopied || isSameInode, modifiedMs });
       return this.#use(file);
     }
     if (this.#hasChanged(rotated)) return true;
@@ -166,7 +187,7 @@ export class FollowedFile {
 
   /** Rotated files with another first line are later ones. One with the same may be an earlier copy of the lost file. */
   async #giveUpFile(rotated: readonly RotatedFile[]): Promise<boolean> {
-    const { line, fileIndex, firstLine } = this.#position;
+    const { line, fileIndex, firstLine, marks, forgottenBlock } = this.#position;
     let { modifiedMs } = this.#position;
     let skipped = '';
     for (const entry of rotated.filter(({ isNumbered, size }) => isNumbered && size > 0)) {
@@ -179,7 +200,11 @@ export class FollowedFile {
     this.#port.onLoss(
       `${this.#path} was replaced, and no file beside it has all of its old content. If that had lines after line ${line}, they are not submitted${skipped}.`,
     );
-    await this.#update(positionBefore(fileIndex + 1, modifiedMs + 1));
+    const blocks = [forgottenBlock, ...marks.map(({ block }) => block)];
+    await this.#update({
+      ...positionBefore(fileIndex + 1, modifiedMs + 1),
+      forgottenBlock: newestOf(blocks),
+    });
     return true;
   }
 
@@ -188,7 +213,7 @@ export class FollowedFile {
    * may not have noticed the rotation, and may append to the old file.
    */
   async #enterNextFile(): Promise<boolean> {
-    const { extent, inode, offset, modifiedMs } = this.#position;
+    const { extent, offset } = this.#position;
     const current = statSync(this.#path, { throwIfNoEntry: false });
     const state = JSON.stringify([
       current?.ino,
@@ -200,7 +225,7 @@ export class FollowedFile {
     const rotated =
       extent === undefined && this.#list().length === 0 ? [] : await this.#listSettled();
     if (rotated === undefined) return true;
-    const own = extent && (await findRotated(rotated, inode, extent));
+    const own = extent && (await findRotated(rotated, { ...this.#position, extent }));
     await own?.file.close();
     if (this.#file !== undefined) {
       const { whole, rest } = await this.#file.readLines(offset, 'first');
@@ -214,56 +239,84 @@ export class FollowedFile {
           .slice(rotated.indexOf(own.entry) + 1)
           .filter(({ scheme }) => scheme === own.entry.scheme)
       : rotated.filter(({ isNumbered }) => isNumbered && extent === undefined);
-    const doubts: (string | undefined)[] = [];
+    const unreadable: string[] = [];
+    const steps: NextFile[] = [];
     for (const entry of [...between, undefined]) {
       const file = await (entry ? openRotated(entry) : LogFile.open(this.#path));
       const first = await file?.readFirstLine();
-      const step = {
-        rotated: listRotated(this.#path, inode),
-        from: own?.entry,
-        to: entry,
-        modifiedMs,
-      };
+      if (entry) steps.push(entry.isCompressed ? { ...entry, bornMs: 0 } : entry);
+      else if (file) steps.push(await this.#describeCurrent(file));
+      const doubt = first && this.#findDoubt([own?.entry, ...between], steps);
       const hasChanged = this.#hasChanged(rotated);
       if (file && first && !hasChanged) {
-        if (extent && !this.#watch.hasSeenOneRotation) doubts.push(findPassedFile(step));
-        for (const doubt of doubts.filter(Boolean))
-          this.#port.onLoss(`Lines of ${this.#path} may not be submitted: ${doubt}.`);
-        return this.#enter(file, first, entry === undefined);
+        for (const each of doubt ? [...unreadable, doubt] : unreadable) this.#reportDoubt(each);
+        return this.#enter(file, first, own?.entry, entry === undefined);
       }
       const unread = await file?.readBeginning();
       await file?.close();
       if (hasChanged) return true;
       if (entry && unread?.length !== 0)
-        doubts.push(`${entry.path} has no whole line, or another compression than gzip`);
+        unreadable.push(`${entry.path} has no whole line, or another compression than gzip`);
       if (!entry && unread) this.#checkLineEnds(unread);
     }
     // The log has no whole line yet. The files that were passed over are reported again when it has one.
-    if (doubts.length > 0)
-      this.#port.onLoss(`Lines of ${this.#path} are not submitted: ${doubts[0]}.`);
+    if (unreadable.length > 0)
+      this.#port.onLoss(`Lines of ${this.#path} are not submitted: ${unreadable[0]}.`);
     this.#stateWithoutNext = state;
     return false;
   }
 
-  async #enter(file: LogFile, extent: Extent, isCurrent: boolean): Promise<boolean> {
-    const { fileIndex, isCopied, modifiedMs, offset, inode, extent: previous } = this.#position;
+  async #describeCurrent(file: LogFile): Promise<NextFile> {
+    const { base, linked } = locateLog(this.#path);
+    const bornMs = (await file.bornMs()) || (await file.modifiedMs());
+    return { path: this.#path, name: linked ?? base, inode: file.inode, bornMs };
+  }
+
+  /** Why a file may lie before one of the steps. Each begins at the file with its index. */
+  #findDoubt(starts: readonly (RotatedFile | undefined)[], steps: readonly NextFile[]) {
+    const { extent, inode, modifiedMs, fileIndex } = this.#position;
+    if (this.#watch.hasSeenOneRotation) return undefined;
+    // A late line does not make a file a later one.
+    const rotated = listRotated(this.#path, inode).map((each) =>
+      this.#earlier.has(each) ? { ...each, modifiedMs: 0 } : each,
+    );
+    const doubts = steps.map((to, at) => {
+      if (at > 0 || extent) return findPassedFile({ rotated, from: starts[at], to, modifiedMs });
+      // Otherwise a file was given up, which is reported.
+      return fileIndex === 0 ? findFileBeforeFirst({ rotated, to, modifiedMs }, inode) : undefined;
+    });
+    return doubts.find((doubt) => doubt !== undefined);
+  }
+
+  /** `left`: the file of the position, unless it has left the folder. */
+  async #enter(file: LogFile, extent: Extent, left: RotatedFile | undefined, isCurrent: boolean) {
+    const {
+      fileIndex,
+      isCopied,
+      modifiedMs,
+      offset,
+      line,
+      marks,
+      extent: previous,
+    } = this.#position;
     if (this.isUnfinished && !isCopied) this.#reportUnfinished();
-    await this.#checkLeftFile();
-    await this.#leftFile?.close();
-    [this.#leftFile, this.#file] = [this.#file, undefined];
-    const content = await this.#leftFile?.readExtent(previous!.start, offset + this.#rest.length);
+    const mayGrow = !isCopied && this.#file?.inode !== '';
+    const end = { offset, line, carried: '', marks, fileIndex, mayGrow, ...identityOf(left) };
+    const earlier = previous && (await this.#earlier.add({ ...end, extent: previous }, this.#file));
+    this.#file = undefined;
+    const carried = isCopied ? this.#rest.toString('base64') : '';
+    const start = { offset: extent.start, line: 0, carried };
     this.#watch.restart(file.isAt(this.#path));
     await this.#update({
       fileIndex: previous === undefined ? fileIndex : fileIndex + 1,
-      offset: extent.start,
-      line: 0,
+      ...earlier,
+      ...start,
+      marks: [start],
       extent,
       firstLine: extent.head,
       inode: file.inode,
       modifiedMs: isCurrent ? timeAfterRotations(this.#path) : modifiedMs,
       isCopied: isCopied && !isCurrent,
-      carried: isCopied ? this.#rest.toString('base64') : '',
-      left: content && { inode, content },
     });
     return this.#use(file);
   }
@@ -277,15 +330,21 @@ export class FollowedFile {
     );
   }
 
+  #reportDoubt(why: string): void {
+    this.#port.onLoss(`Lines of ${this.#path} may not be submitted: ${why}.`);
+  }
+
   #reportUnfinished(): void {
-    this.#port.onLoss(`${this.#path} was rotated within a line. That line is not submitted.`);
+    this.#port.onLoss(
+      `${this.#path} was rotated within a line. That line is not submitted unless its end follows in the rotated file.`,
+    );
   }
 
   /** The rotated files that may have the lines of the position, or later ones. */
   #list(inode = this.#position.inode): RotatedFile[] {
     const { modifiedMs } = this.#position;
     return listRotated(this.#path, inode).filter(
-      (each) => each.inode === inode || each.modifiedMs >= modifiedMs,
+      (each) => (each.inode === inode || each.modifiedMs >= modifiedMs) && !this.#earlier.has(each),
     );
   }
 

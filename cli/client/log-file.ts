@@ -27,6 +27,9 @@ export const hashedBytes = 4096;
 /** The size of one read, unless a line is longer. */
 const readBytes = 1 << 18;
 
+export const inodeAt = (path: string): string | undefined =>
+  statSync(path, { bigint: true, throwIfNoEntry: false })?.ino.toString();
+
 export class LogFile {
   /** Empty for a compressed file. */
   readonly inode: string;
@@ -75,6 +78,17 @@ export class LogFile {
     return whole.length === 0 ? undefined : this.readExtent(start, start + whole.length);
   }
 
+  /** The number of the whole lines between two offsets, and where they end. */
+  async countLines(start: number, end: number): Promise<{ offset: number; line: number }> {
+    let [offset, line] = [start, 0];
+    for (let from = start; from < end; from += readBytes) {
+      const bytes = await this.#read(from, Math.min(readBytes, end - from));
+      for (let at = bytes.indexOf(lineFeed); at >= 0; at = bytes.indexOf(lineFeed, at + 1))
+        [offset, line] = [from + at + 1, line + 1];
+    }
+    return { offset, line };
+  }
+
   async readBeginning(): Promise<Buffer> {
     return this.#read(await this.#findStart(), hashedBytes);
   }
@@ -92,7 +106,7 @@ export class LogFile {
   }
 
   isAt(path: string): boolean {
-    return String(statSync(path, { bigint: true, throwIfNoEntry: false })?.ino) === this.inode;
+    return inodeAt(path) === this.inode;
   }
 
   async size(): Promise<number> {
@@ -106,6 +120,11 @@ export class LogFile {
   /** 0 for a compressed file, whose time may be that of its compression. */
   async modifiedMs(): Promise<number> {
     return this.inode === '' ? 0 : Number((await this.#handle.stat({ bigint: true })).mtimeMs);
+  }
+
+  /** When it was created. 0 for a compressed file, and on a file system that does not say. */
+  async bornMs(): Promise<number> {
+    return this.inode === '' ? 0 : Number((await this.#handle.stat({ bigint: true })).birthtimeMs);
   }
 
   close(): Promise<void> {

@@ -1,8 +1,17 @@
 /** The file in which `verbatim tail --position` keeps the last block that it has printed. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { formatPosition, type KnownBlock, parsePosition } from '../../api/formats/positions.ts';
 import { Failure } from '../../base/failure.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+
+/** The position of a followed log may carry unfinished lines. */
+const positionBytesMax = 256 << 20;
+
+/** Of either command. It is empty unless the file can be a position. */
+export function readPositionText(path: string): string {
+  const stats = statSync(path);
+  return stats.isFile() && stats.size <= positionBytesMax ? readFileSync(path, 'utf8') : '';
+}
 
 export class PositionFile {
   readonly #path: string;
@@ -19,7 +28,7 @@ export class PositionFile {
   /** Undefined if the file does not exist yet. */
   read(): KnownBlock | undefined {
     if (!existsSync(this.#path)) return undefined;
-    const cursor = parsePosition(readFileSync(this.#path, 'utf8').trim());
+    const cursor = parsePosition(readPositionText(this.#path).trim());
     if (cursor?.known !== undefined && cursor.index === 0) return cursor.known;
     throw new Failure(
       'configuration',

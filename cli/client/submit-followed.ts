@@ -11,9 +11,11 @@ import { retryPauseMs } from '../../client/ask/reader.ts';
 import type { Client } from '../../client/client.ts';
 import { isRejectionStatus } from '../../client/transport/request.ts';
 import { acquireLock } from '../machine/processes.ts';
-import { findProblem } from './connection.ts';
+import { findProblem, requestFailure } from './connection.ts';
 import { describeInput, type Input, type SignData } from './envelopes.ts';
-import { FollowedFile, type Line, pollMs } from './followed-file.ts';
+import { FollowedFile, pollMs } from './followed-file.ts';
+import type { Line } from './followed-lines.ts';
+import type { BlockState } from './followed-marks.ts';
 import {
   type FollowedPosition,
   firstPosition,
@@ -36,11 +38,30 @@ export type FollowSettings = {
 
 type OnResult = (input: Input, result: Result) => Promise<void>;
 
-/** While the log does not grow, the command asks this often whether the chain still has its lines. */
-const chainCheckMs = 60_000;
+/** The command asks this often whether the chain still has its lines, and after each submission. */
+const chainCheckMs = 5_000;
 
-/** A pruned block will never be compared. Any other error leaves the question open. */
-const trueIfPruned = (error: unknown) => findProblem(error)?.code === 'pruned' || undefined;
+/** Undefined if the chain does not say, as without the role `reader`. Throws if orderers do not respond. */
+async function askChain<Answer>(question: Promise<Answer>): Promise<Answer | 'pruned' | undefined> {
+  try {
+    return await question;
+  } catch (error) {
+    if (findProblem(error)?.code === 'pruned') return 'pruned';
+    const failure = requestFailure(error);
+    if (mayPass(failure)) throw failure;
+    if (findProblem(error)?.code !== 'no-such-block') return undefined;
+    throw new Failure('timeout', 'A restore has abandoned the block with the last lines.');
+  }
+}
+
+async function readBlockState(client: Client, block: string): Promise<BlockState> {
+  const isKept = await askChain(client.isInChain(block));
+  if (isKept === 'pruned') return isKept;
+  return isKept === false ? 'abandoned' : 'kept';
+}
+
+const mayPass = (error: unknown): error is Failure =>
+  error instanceof Failure && ['timeout', 'unreachable'].includes(error.kind);
 
 function onLoss(message: string): void {
   console.error(message);
@@ -70,41 +91,41 @@ export async function submitFollowed(
   }
   if (!existsSync(path)) console.error(`${path} does not exist${follow ? ' yet' : ''}.`);
   const file = new FollowedFile(path, position, { store, onLoss });
-  let { block } = position;
+  const options = { ...settings, wait: 'certified', lines: true } as const;
   let checkedAtMs = Number.NEGATIVE_INFINITY;
-  /** True if the chain has the lines that were certified so far, or their loss is reported. */
-  const checkChain = async (): Promise<boolean> => {
+  const isAbandoned = async (): Promise<boolean> => {
+    const block = file.newestBlock;
     checkedAtMs = performance.now();
-    const isKept = block === undefined || (await client.isInChain(block).catch(trueIfPruned));
-    if (isKept === false) {
-      onLoss(
-        `A restore has abandoned block ${block}, which had lines of ${path}. They are not submitted again. \`verbatim get tx --idempotency-key\` shows which lines the chain has.`,
-      );
-      block = undefined;
-    }
-    return isKept !== undefined;
+    if (block === undefined || (await readBlockState(client, block)) !== 'abandoned') return false;
+    checkedAtMs = Number.NEGATIVE_INFINITY;
+    return true;
   };
-  const submit = async (lines: readonly Line[]) => {
-    let newest: Result['block'];
-    await submitUntilFinal(
-      client,
-      inputsOf(lines, settings),
-      signData,
-      settings,
-      (input, result) => {
-        newest = result.block ?? newest;
-        return onResult(input, result);
-      },
-    );
-    // The new block is read first, so that a restore cannot fall between it and the check of the old one.
-    const header = newest && (await client.header(Number(newest.number)).catch(() => undefined));
-    if (header && (await checkChain())) block = formatPosition(Number(header.number), header.hash);
-    return block;
+  const submit = (lines: readonly Line[]) => {
+    const inputs = inputsOf(lines, settings);
+    const unreported = new Set(inputs);
+    // An outage may be that of a restore, so each attempt sends all lines, until their block is known.
+    return repeatInOutage(settings, async () => {
+      let newest = -1;
+      for await (const [input, result] of submitInputs(client, inputs, signData, options)) {
+        requireFinal(input, result, settings);
+        newest = Math.max(newest, Number(result.block?.number ?? -1));
+        if (unreported.delete(input)) await onResult(input, result);
+      }
+      // The new block is read first, so that a restore cannot fall between it and the check of the old one.
+      const header = newest < 0 ? undefined : await askChain(client.header(newest));
+      if (typeof header !== 'object' || (await isAbandoned())) return undefined;
+      return formatPosition(newest, header.hash);
+    });
   };
   try {
     for (;;) {
-      if (await file.advance(submit)) continue;
-      if (performance.now() - checkedAtMs > chainCheckMs) await checkChain();
+      // An outage shows with the next line, and an idle command says nothing of it.
+      const isDue = performance.now() - checkedAtMs > chainCheckMs;
+      if (isDue && (await isAbandoned().catch(() => false))) {
+        console.error(`A restore has abandoned lines of ${path}. They are sent again.`);
+        await repeatInOutage(settings, () => file.rewind((block) => readBlockState(client, block)));
+      }
+      if ((await file.advance(submit)) || checkedAtMs === Number.NEGATIVE_INFINITY) continue;
       if (!follow) break;
       await sleep(pollMs);
     }
@@ -136,26 +157,13 @@ function withoutHole(line: Buffer): Buffer {
   return start < 4 ? line : line.subarray(start);
 }
 
-/** Resolves when no input needs to be sent again. With `follow`, it waits for orderers that do not respond. */
-async function submitUntilFinal(
-  client: Client,
-  inputs: readonly Input[],
-  signData: SignData,
-  settings: FollowSettings,
-  onResult: OnResult,
-): Promise<void> {
-  const open = new Set(inputs);
-  const options = { ...settings, wait: 'certified', lines: true } as const;
-  for (let round = 1; open.size > 0; round++) {
+/** With `follow`, it waits for orderers that do not respond. */
+async function repeatInOutage<Value>({ follow }: FollowSettings, run: () => Promise<Value>) {
+  for (let round = 1; ; round++) {
     try {
-      for await (const [input, result] of submitInputs(client, [...open], signData, options)) {
-        requireFinal(input, result, settings);
-        open.delete(input);
-        await onResult(input, result);
-      }
+      return await run();
     } catch (error) {
-      const mayPass = error instanceof Failure && ['timeout', 'unreachable'].includes(error.kind);
-      if (!mayPass || !settings.follow) throw error;
+      if (!mayPass(error) || !follow) throw error;
       console.error(`${error.message}\nThe lines are sent again.`);
       await sleep(retryPauseMs(round));
     }

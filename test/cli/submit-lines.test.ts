@@ -139,8 +139,10 @@ t.test('submit --follow: orders each whole line once, across a rotation and a ki
   t.match(await run('', ...flags), { code: 0 });
   const kept = readFileSync(position, 'utf8');
   // As after a restore, the chain has another block under the number in the position.
-  writeFileSync(position, kept.replace(/@\w{64}/, `@${'0'.repeat(64)}`));
-  t.match(await run('', ...flags), { code: 1, stderr: /A restore has abandoned block/ });
+  writeFileSync(position, kept.replace(/@\w{64}/g, `@${'0'.repeat(64)}`));
+  const { code, stderr } = await run('', ...flags);
+  t.equal(code, 7, 'the line that is too large is refused again');
+  t.match(stderr, /^A restore has abandoned lines of .* sent again\.\n.*\n.*not doubled: 5\.\n$/);
   writeFileSync(position, kept);
   renameSync(log, `${log}.3`);
   writeFileSync(log, 'after a gap\n');
