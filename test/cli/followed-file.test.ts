@@ -581,7 +581,7 @@ t.test('format 20 (first commit 27b97627): a stored position continues its log',
 
 for (const [format, commit] of [
   [22, '4f6dac12'],
-  [24, 'COMMIT24'],
+  [24, 'b78684f1'],
 ] as const)
   t.test(
     `format ${format} (first commit ${commit}): a stored position finds late and abandoned lines`,
