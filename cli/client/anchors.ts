@@ -23,9 +23,10 @@ import {
   hasFormerKey,
   isMeantAsAnchor,
 } from '../../ledger/verify/anchor.ts';
-import { readBoundedFile } from '../../orderer/files/stored-file.ts';
+import { FileError, readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { findInstalledConfig } from '../machine/orderer-folder.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
+import { readRenewable } from './renewed-files.ts';
 
 export const ownAnchorFile = (home: string, channel: string): string =>
   withEnding(`${join(home, 'anchors')}/${encodeURIComponent(channel)}`, '.anchor');
@@ -137,16 +138,34 @@ function shutsOut(config: VerifiedConfig): boolean {
   return config.isRestart || hasFormerKey(before, config) || keysOf(before) !== keysOf(config);
 }
 
-let pass: ReturnType<typeof parsePass> | undefined;
+export type Pass = ReturnType<typeof parsePass>;
 
-/** The pass in `$VERBATIM_PASS`, which gives commands their orderers, their root of trust and their credentials. */
-export function findPass() {
+let getPass: (() => Pass | undefined) | undefined;
+
+/**
+ * The pass in `$VERBATIM_PASS`, which gives commands their orderers, their root of trust and their credentials. It is
+ * the same object until the file is renewed.
+ */
+export function findPass(): Pass | undefined {
+  if (getPass !== undefined) return getPass();
   const file = process.env['VERBATIM_PASS'];
   if (!file) return undefined;
   try {
-    pass ??= parsePass(readBoundedFile(file, armoredBytesMax(passBytesMax)));
-    return pass;
+    getPass = readRenewable<Pass>({ files: [file], read: (previous) => readPass(file, previous) });
+    return getPass();
   } catch (error) {
     throw new Failure('configuration', `VERBATIM_PASS cannot be used: ${messageOf(error)}.`);
   }
+}
+
+function readPass(file: string, previous: Pass | undefined): Pass {
+  const bytes = readBoundedFile(file, armoredBytesMax(passBytesMax));
+  if (previous === undefined) return parsePass(bytes);
+  try {
+    const pass = parsePass(bytes);
+    if (genesisHashOf(pass.config) === genesisHashOf(previous.config)) return pass;
+  } catch (error) {
+    throw new FileError(`${file}: ${messageOf(error)}`);
+  }
+  throw new FileError(`${file} is the pass of another channel or network`);
 }

@@ -101,6 +101,9 @@ function defaultScheme(): string {
   return VERBATIM_CA || VERBATIM_CERTIFICATE || readNetwork()?.tls ? 'https' : 'http';
 }
 
+/** The URLs that the user has given to this command, in the environment or as an option. */
+export const namedUrls = new Set<string>();
+
 /** Adds the scheme to an address such as `localhost:8003`, and removes a final `/v1`. */
 export function parseUrl(text: string): string {
   const address = text.trim();
@@ -108,6 +111,7 @@ export function parseUrl(text: string): string {
   const isHostMissing = /^:?\d+$/.test(address); // Only a port: a number would be an IP address.
   const hasOtherScheme = /:\/\/.*:\/\//.test(url);
   if (URL.canParse(url) && !/\s/.test(url) && !isHostMissing && !hasOtherScheme) {
+    namedUrls.add(url);
     return url.replace(/\/+$/, '').replace(/\/v1$/, '');
   }
   throw new Failure(
@@ -199,7 +203,7 @@ function explainRequestError(error: unknown): unknown {
     const { code, detail, status } = error.problem;
     const hint =
       code === 'no-credentials'
-        ? ' VERBATIM_TOKEN sets the token of this command. One that begins with vbk_ does not pass an HTTP proxy.'
+        ? ' VERBATIM_TOKEN sets the token of this command. Behind an HTTP proxy, it must be one of `clients add --text-token`, and such a token goes only to the URLs in VERBATIM_API.'
         : '';
     return new Failure(status === 404 ? 'failed' : 'rejected', `${detail} (${code})${hint}`);
   }

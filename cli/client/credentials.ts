@@ -1,13 +1,16 @@
 /** The tokens, keys and certificates of commands, and which orderer gets which. `docs/access.md` gives the rules. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { KeyIdentity } from '../../api/formats/key-certificate.ts';
 import { AddressGuard } from '../../base/address-guard.ts';
 import { attempt } from '../../base/attempt.ts';
-import { Failure } from '../../base/failure.ts';
-import type { Credentials } from '../../client/transport/credentials.ts';
-import { type AnyCredentials, fetchWith } from '../../client/transport/credentials.ts';
-import { type Fetch, withToken } from '../../client/transport/fetch.ts';
+import {
+  type AnyCredentials,
+  type Credentials,
+  fetchWith,
+} from '../../client/transport/credentials.ts';
+import type { Fetch } from '../../client/transport/fetch.ts';
 import {
   createRandomIdentity,
   firstAccepted,
@@ -20,18 +23,14 @@ import {
   introductionFile,
   readIntroduction,
 } from '../../orderer/files/introduction.ts';
-import {
-  isToken,
-  readCertificates,
-  readKeyPair,
-  readToken,
-} from '../../orderer/files/tls-files.ts';
+import { readToken } from '../../orderer/files/tls-files.ts';
 import { guardOf, readKeyIdentities } from '../../orderer/host/rest/key-identities.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import {
-  caFile,
+  apiUrl,
+  findNetwork,
   findOrdererFolders,
   networkFile,
   networkHome,
@@ -39,72 +38,33 @@ import {
   tokenFile,
 } from '../network/home.ts';
 import { findPass } from './anchors.ts';
-import { channelInUrls, networkUrls } from './connection.ts';
+import { namedUrls, networkUrls } from './connection.ts';
+import {
+  type CredentialFiles,
+  filesOfHome,
+  filesOfOrderer,
+  findCredentialFiles,
+  openCredentials,
+} from './credential-files.ts';
 
-/** The files that count if the environment has no credentials. */
-type CredentialFiles = { readonly token: string; readonly ca: string | undefined };
-
-const filesOf = ({ api, tls }: OrdererConfig): CredentialFiles => ({
-  token: api.tokenFile,
-  ca: tls.caFile,
-});
-
-/** Those of the network. On the machine of an orderer, those with which it reads other orderers. */
-function findFiles(): CredentialFiles {
-  const home = networkHome();
-  const own = { token: tokenFile(home), ca: caFile(home) };
-  if (existsSync(own.token)) return own;
-  // A URL with a channel may be that of the local Fabric network, which has another default folder.
-  if (channelInUrls() !== undefined)
-    return { ...own, token: tokenFile(networkHome('verbatim-fabric')) };
-  if (process.env['VERBATIM_API']) return own;
-  try {
-    const installed = findInstalledConfig(home);
-    return installed === undefined ? own : filesOf(installed);
-  } catch {
-    return own; // A command that needs the settings of the orderer reports their error.
-  }
-}
-
-/** From the environment, or else from the files. */
-export function readCredentials(files = findFiles()): Credentials {
-  const { VERBATIM_CA: ca, VERBATIM_CERTIFICATE: certificate } = process.env;
-  const token = process.env['VERBATIM_TOKEN']?.trim();
-  if (token && !isToken(token)) {
-    throw new Failure('configuration', 'VERBATIM_TOKEN must be a token, without "Bearer".');
-  }
-  const keyFile = process.env['VERBATIM_CERTIFICATE_KEY'];
-  const pair = certificate ? readKeyPair(certificate, keyFile || certificate) : undefined;
-  // An orderer would use the token and ignore the certificate.
-  const usesOwnToken = token === undefined && pair === undefined;
-  return {
-    token: usesOwnToken ? readIfValid(files.token, readToken) : token || undefined,
-    ca: ca ? readCertificates(ca) : readIfValid(files.ca, readCertificates),
-    certificate: pair?.certificate,
-    key: pair?.key,
-  };
-}
-
-/** A damaged file must not prevent the commands that stop a network or replace the file. */
-function readIfValid(file: string | undefined, read: (file: string) => string): string | undefined {
-  try {
-    return file !== undefined && existsSync(file) ? read(file) : undefined;
-  } catch (error) {
-    console.error(`Not used: ${(error as Error).message}.`);
-    return undefined;
-  }
-}
+/** `clients add --replace` ends the old token a moment before the new one can be in its file. */
+const renewalWaitMs = 3_000;
+const renewalPollMs = 50;
 
 /** The orderer that has joined with a card on this machine. The token of the command line is valid only at `url`. */
 type OwnOrderer = { readonly url: string; readonly guard: AddressGuard; readKeys(): KeyIdentity[] };
 
-let own:
-  | { readonly credentials: Credentials; readonly orderer: OwnOrderer | undefined }
-  | undefined;
+type Own = {
+  readonly files: CredentialFiles;
+  readonly orderer: OwnOrderer | undefined;
+  getCredentials(): Credentials;
+};
+
+let own: Own | undefined;
 /** What the configs that this process has read say about other parties. */
 const listed = { isConsortium: false, origins: new Set<string>() };
-/** By origin. */
-const fetches = new Map<string, Fetch>();
+/** How requests go to each origin. `source`: the pass or the credentials that they use. */
+const routes = new Map<string, { send: Fetch; source: object; wasAccepted: boolean }>();
 
 const originOf = (url: string): string => attempt(() => new URL(url).origin) ?? url;
 const guardAt = (url: string) =>
@@ -113,21 +73,20 @@ const guardAt = (url: string) =>
 /** Gives the credentials to every request of this process to an orderer. */
 export function useCredentials(): void {
   const installed = attempt(() => findInstalledConfig(networkHome()));
-  setCredentials(readCredentials(), installed && findOwnOrderer(installed));
+  setCredentials(findCredentialFiles(), installed && findOwnOrderer(installed));
 }
 
 /** The same, with the credentials of an orderer on this machine. */
 export function useCredentialsOf(config: OrdererConfig): void {
   const [orderer, home] = [findOwnOrderer(config), dirname(config.home)];
   const hasOwnToken = orderer !== undefined && existsSync(tokenFile(home));
-  const files = hasOwnToken ? { token: tokenFile(home), ca: caFile(home) } : filesOf(config);
-  setCredentials(readCredentials(files), orderer);
+  setCredentials(hasOwnToken ? filesOfHome(home) : filesOfOrderer(config), orderer);
 }
 
 /** The same, for an orderer that has no settings yet. `url` is that of its card. */
 export function useOrdererKey(keyFile: string, url: string, introduction?: Introduction): void {
   const readKeys = () => readKeyIdentities(keyFile, introduction?.proposal);
-  setCredentials(readCredentials(), { url, guard: guardAt(url), readKeys });
+  setCredentials(findCredentialFiles(), { url, guard: guardAt(url), readKeys });
 }
 
 function findOwnOrderer(config: OrdererConfig): OwnOrderer | undefined {
@@ -143,7 +102,7 @@ export function noteAddresses({ consenters, consortium }: NextConfig): void {
   listed.isConsortium ||= consortium !== undefined;
   for (const { addresses } of consenters)
     if (addresses) listed.origins.add(originOf(addresses.api));
-  if (before !== `${listed.isConsortium} ${listed.origins.size}`) fetches.clear();
+  if (before !== `${listed.isConsortium} ${listed.origins.size}`) routes.clear();
 }
 
 /** The credentials to try at this URL, the most likely first. */
@@ -153,9 +112,12 @@ export function credentialsAt(url: string): AnyCredentials[] {
     return [
       [...pass.orderers].find(([listed]) => originOf(listed) === origin)?.[1] ?? pass.credentials,
     ];
-  const { credentials, orderer } = own ?? { credentials: readCredentials() };
+  own ??= openOwn(findCredentialFiles(), undefined);
+  const [credentials, orderer] = [own.getCredentials(), own.orderer];
   const tokenKey = identityOfToken(credentials.token);
-  const usual = tokenKey ? { identity: tokenKey, certified: { ca: credentials.ca } } : credentials;
+  const usual = tokenKey
+    ? { identity: tokenKey, certified: { ca: credentials.ca } }
+    : { ...credentials, token: isNamed(origin, own) ? credentials.token : undefined };
   if (
     orderer ? origin === originOf(orderer.url) : !listed.isConsortium && !listed.origins.has(origin)
   )
@@ -174,26 +136,73 @@ export function credentialsAt(url: string): AnyCredentials[] {
   return keys.map((identity) => ({ identity, guard }));
 }
 
+/** Whoever gets a token as text can use it at the other orderers. So it goes to no URL that a command has found by itself. */
+function isNamed(origin: string, { files, orderer }: Own): boolean {
+  const network = attempt(() => findNetwork());
+  const urls = [
+    ...(attempt(networkUrls) ?? []),
+    ...namedUrls,
+    ...files.urls,
+    ...(orderer ? [orderer.url] : []),
+    ...(network?.orderers.map((id) => apiUrl(network, id)) ?? []),
+  ];
+  return urls.some((url) => originOf(url) === origin);
+}
+
 /** With these, a founder reads the orderers of other parties while its network becomes a consortium. */
 const readNetworkKeys = (home = networkHome()): KeyIdentity[] =>
   findOrdererFolders(home).flatMap((id) =>
     readKeyIdentities(join(ordererHome(home, id), 'key.pem')),
   );
 
-function setCredentials(credentials: Credentials, orderer: OwnOrderer | undefined): void {
-  own = { credentials, orderer };
-  fetches.clear();
-  setDefaultFetch((url, init) => {
-    const send = fetches.get(originOf(url)) ?? firstAccepted(credentialsAt(url).map(toFetch));
-    fetches.set(originOf(url), send);
-    return send(url, init);
-  });
+const openOwn = (files: CredentialFiles, orderer: OwnOrderer | undefined): Own => ({
+  files,
+  orderer,
+  getCredentials: openCredentials(files),
+});
+
+function setCredentials(files: CredentialFiles, orderer: OwnOrderer | undefined): void {
+  own = openOwn(files, orderer);
+  routes.clear();
+  setDefaultFetch(sendWithCredentials);
+}
+
+const currentSource = (): object => findPass() ?? own!.getCredentials();
+
+/** Requests that are under way keep their connections when the credentials are renewed. */
+const sendWithCredentials: Fetch = async (url, init) => {
+  const [origin, source] = [originOf(url), currentSource()];
+  let route = routes.get(origin);
+  if (route?.source !== source) {
+    route = { send: firstAccepted(credentialsAt(url).map(toFetch)), source, wasAccepted: false };
+    routes.set(origin, route);
+  }
+  const response = await route.send(url, init);
+  route.wasAccepted ||= response.ok && !url.endsWith('/readyz') && !url.endsWith('/livez');
+  if (response.status !== 401) return response;
+  const mayBeRenewed = route.wasAccepted && isFromFiles(source);
+  if (!(await isRenewed(source, mayBeRenewed ? renewalWaitMs : 0, init.signal))) {
+    route.wasAccepted = false;
+    return response;
+  }
+  await response.body?.cancel().catch(() => {});
+  return sendWithCredentials(url, init);
+};
+
+const isFromFiles = (source: Credentials): boolean =>
+  findPass() !== undefined ||
+  (process.env['VERBATIM_TOKEN'] === undefined &&
+    (source.token ?? source.certificate) !== undefined);
+
+async function isRenewed(source: object, waitMs: number, signal: AbortSignal | undefined) {
+  for (let leftMs = waitMs; currentSource() === source; leftMs -= renewalPollMs) {
+    if (leftMs <= 0 || signal?.aborted) return false;
+    await sleep(renewalPollMs);
+  }
+  return true;
 }
 
 function toFetch(credentials: AnyCredentials): Fetch {
-  // Without TLS, `fetchWith` would call the default `fetch`, which this one becomes.
-  if (!('identity' in credentials) && (credentials.ca ?? credentials.certificate) === undefined)
-    return withToken(credentials.token, plainFetch);
   const send = fetchWith(credentials);
   if (!('certified' in credentials)) return send;
   // An HTTP proxy or an earlier version takes no key. It is then asked without credentials, and never gets the token.
@@ -206,7 +215,7 @@ function toFetch(credentials: AnyCredentials): Fetch {
 
 /** True if commands send the network's own token to each orderer, which could then use it at the others. */
 export function sendsOrdinaryToken(isFabric: boolean): boolean {
-  const token = own?.credentials.token;
+  const token = own?.getCredentials().token;
   if (token === undefined || identityOfToken(token) !== undefined) return false;
   const home = isFabric ? networkHome('verbatim-fabric') : networkHome();
   const hasNetwork = isFabric || existsSync(networkFile(home));

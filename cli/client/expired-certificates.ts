@@ -6,7 +6,7 @@ import { attempt } from '../../base/attempt.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { fetchCluster, requestTimeoutMs } from '../network/health.ts';
 import { errorCode } from '../terminal/file-errors.ts';
-import { readCredentials } from './credentials.ts';
+import { openCredentials } from './credential-files.ts';
 
 const chainLengthMax = 8;
 
@@ -22,7 +22,7 @@ export async function findExpiredCertificate(url: string): Promise<string | unde
     return undefined;
   return describeExpiryAt(
     url,
-    attempt(() => readCredentials().ca),
+    attempt(() => openCredentials()().ca),
   );
 }
 

@@ -2,6 +2,7 @@
  * Adds, removes and replaces orderers of a network that `verbatim fabric network` made, by the
  * procedure of `members/procedure.ts`.
  */
+
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
@@ -16,6 +17,7 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { inEach } from '../channel/config-change.ts';
+import { parseUrl } from '../client/connection.ts';
 import { idsUpTo, orderersMax, requireMember } from '../machine/network-file.ts';
 import { runRepeatably } from '../machine/unfinished-command.ts';
 import {
@@ -197,7 +199,8 @@ async function fetchVersionReports(
   id: number,
   setting: Switch,
 ): Promise<VersionReport[]> {
-  if (network.hosts === undefined) return [await fetchCluster(`http://${restUrl(network, id)}`)];
+  if (network.hosts === undefined)
+    return [await fetchCluster(parseUrl(`http://${restUrl(network, id)}`))];
   const state =
     setting !== 'fastPath' && (await participationClient(network, id).state(network.channel));
   return state ? [{ ...state, self: id }] : [];

@@ -1,4 +1,5 @@
 /** The folder of a new orderer of a REST network, from its creation until the orderer has joined. */
+
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
@@ -6,6 +7,7 @@ import { createWholeFolder } from '../../base/io/durable-folder.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { findEndpoints, type Survey } from '../channel/administration.ts';
+import { namedUrls } from '../client/connection.ts';
 import { requireFreePorts, withoutBrackets } from '../machine/addresses.ts';
 import { provideKey } from '../machine/durable-files.ts';
 import { createOrdererFolder } from '../network/create-network.ts';
@@ -176,6 +178,8 @@ export function readJoining(folder: string, id: number): JoiningOrderer | undefi
   if (identity === undefined) return undefined;
   const { api, transport } = readSettingsFile(settingsFile(folder));
   const url = api.endpoints![id]!;
+  // The network's file has it only when the orderer has joined.
+  namedUrls.add(url);
   const { hostname, port, protocol } = new URL(url);
   const host = withoutBrackets(hostname);
   const apiPort = Number(port || (protocol === 'https:' ? 443 : 80));

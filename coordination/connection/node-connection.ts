@@ -14,13 +14,16 @@ import { type BlockListener, readStoredStream } from './stored-stream.ts';
 const responseBytesMax = 1 << 16;
 const socketsMax = 8;
 
-const keyOf = (credentials: AnyCredentials) => 'identity' in credentials && credentials.identity.id;
+const keyOf = (credentials: AnyCredentials): string =>
+  'identity' in credentials
+    ? `${credentials.identity.id} ${credentials.certified?.ca}`
+    : `${credentials.token} ${credentials.ca} ${credentials.certificate}`;
 
 export type NodeConnection = ReturnType<typeof connectToNode>;
 
 /**
- * `url`: such as `http://127.0.0.1:8001`. `readCredentials` is called for each stream and after each refusal, because
- * the key may have been changed.
+ * `url`: such as `http://127.0.0.1:8001`. `readCredentials` is called for each stream and after each refusal or failure,
+ * because the credentials may have been renewed.
  */
 export function connectToNode(
   url: string,
@@ -45,6 +48,11 @@ export function connectToNode(
     close();
   }
 
+  function renewAndThrow(error: unknown): never {
+    renew();
+    throw error;
+  }
+
   function openSocket(): PostSocket {
     sockets = sockets.filter(({ isClosed }) => !isClosed);
     // An orderer that never responds must not take all file descriptors.
@@ -55,7 +63,7 @@ export function connectToNode(
   }
 
   const fetch: Fetch = async (target, init) => {
-    const response = await send(target, init);
+    const response = await send(target, init).catch(renewAndThrow);
     if (response.status === 401) renew();
     return response;
   };
@@ -68,7 +76,7 @@ export function connectToNode(
     /** Resolves when the orderer says that it has admitted the envelope. */
     async submit(envelope: Uint8Array): Promise<void> {
       const socket = sockets.find(({ isFree }) => isFree) ?? openSocket();
-      const { status, body } = await socket.post(envelope);
+      const { status, body } = await socket.post(envelope).catch(renewAndThrow);
       if (status === 401) renew();
       if (status !== 200 && status !== 202) throw toFailure(status, body);
     },

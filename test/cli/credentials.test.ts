@@ -1,6 +1,7 @@
 /** Which credentials a command chooses for which URL. Nothing is connected to. */
 import { join } from 'node:path';
 import t from 'tap';
+import { parseUrl } from '../../cli/client/connection.ts';
 import {
   credentialsAt,
   noteAddresses,
@@ -17,11 +18,15 @@ import { makeTempFolder } from '../support/temp-folder.ts';
 const home = await makeTempFolder(t);
 const [own, other] = ['https://a.invalid:8001', 'https://b.invalid:8001'];
 Object.assign(process.env, { VERBATIM_HOME: home, VERBATIM_API: own, VERBATIM_TOKEN: 'secret' });
-const hasToken = (url: string): boolean => credentialsAt(url).some((each) => 'token' in each);
+const hasToken = (url: string): boolean =>
+  credentialsAt(url).some((each) => 'token' in each && each.token !== undefined);
 
-t.test('credentials: the other members of a consortium do not get an ordinary token', async (t) => {
+t.test('credentials: an ordinary token goes only to URLs that the user has named', async (t) => {
   useCredentials();
-  t.strictSame([own, other].map(hasToken), [true, true]);
+  const from = 'https://from.invalid';
+  t.strictSame([own, other, from].map(hasToken), [true, false, false]);
+  parseUrl(from);
+  t.strictSame([own, other, from].map(hasToken), [true, false, true]);
   noteAddresses({ consenters: [], consortium: {} } as unknown as NextConfig);
   t.strictSame([own, other].map(hasToken), [true, false]);
   t.match(credentialsAt(other), [{ guard: Object }]);
