@@ -13,10 +13,16 @@ import {
   type KnownBlock,
   parsePosition,
 } from '../formats/positions.ts';
-import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
+import {
+  isProblem,
+  type Problem,
+  type ProblemCode,
+  problem,
+  schemaProblem,
+} from '../http/errors.ts';
 import { formatEvent, formatId, retryText } from '../http/event-stream.ts';
 import type { Limits } from '../http/limits.ts';
-import { type HandlerResult, noContent } from '../http/responses.ts';
+import { type HandlerResult, noContent, type StreamResponse } from '../http/responses.ts';
 import type { CancelSignal, ChannelPort } from '../port.ts';
 import { confirmNewestBlocks } from '../waits.ts';
 import type { BlockCache } from './block-cache.ts';
@@ -47,7 +53,7 @@ export type StreamQuery = {
 export type PositionOf = (block: KnownBlock, index?: number) => string;
 
 /** `next`: the index at which the block continues; absent if the chunk completes it. */
-type Events = { readonly chunk: string | Uint8Array; readonly next?: number };
+export type Events = { readonly chunk: string | Uint8Array; readonly next?: number };
 
 /** What a stream reads of each block, and what it sends of that. */
 export type EventFormat<Read extends object> = {
@@ -165,81 +171,115 @@ function notBefore<Read extends object>(
 
 export const heartbeat = ': heartbeat\n\n';
 
-/** Yields the events as text. Each `yield` returns true if the client read the chunk in time. */
-export async function* streamChain<Read extends object>(
+/** The next transaction of a stream. Whoever makes the chunks moves it past each one, before yielding that. */
+export type StreamPlace = { block: BlockNumber; index: number };
+
+/** Returns `end` after the last block, or else the reason why the client has to resume. */
+export type Chunks = AsyncGenerator<string | Uint8Array, 'end' | 'restart' | ProblemCode, void>;
+
+/** Begins and ends a stream, at an orderer and at the sidecar. Each `yield` returns true if the client read the chunk in time. */
+export async function* sendEvents(
+  place: StreamPlace,
+  chunks: Chunks,
+  signal: CancelSignal,
+): StreamResponse['chunks'] {
+  let reason: string | undefined;
+  try {
+    for (let inTime = yield retryText; reason === undefined;) {
+      const step = inTime && !signal.aborted ? await chunks.next() : undefined;
+      if (step === undefined) reason = inTime ? 'restart' : 'slow';
+      else if (step.done) reason = step.value;
+      else inTime = yield step.value;
+    }
+  } finally {
+    await chunks.return('restart');
+  }
+  const { block, index } = place;
+  yield reason === 'end'
+    ? formatEvent('end', {})
+    : formatEvent('resume', { from: String(block), ...(index > 0 && { index }), reason });
+}
+
+/** The stream of an orderer. */
+export function streamChain<Read extends object>(
   channel: ChannelContext,
-  { from, index: firstIndex, until, hasHashes = false, unchecked }: StreamRange,
+  { from, index, until, hasHashes = false, unchecked }: StreamRange,
   format: EventFormat<Read>,
   { heartbeatIntervalMs }: Limits,
   signal: CancelSignal,
-): AsyncGenerator<string | Uint8Array, void, boolean> {
+): StreamResponse['chunks'] {
   const { port, heightWaiters, blockCache } = channel;
-  const positionOf: PositionOf = ({ number, hash }, index) =>
-    formatPosition(number, hasHashes ? hash : undefined, index);
-  let inTime = yield retryText;
-  while (from === 'latest' && inTime && !signal.aborted) {
-    if (await pollUntil(() => !port.isCatchingUp, heartbeatIntervalMs, signal)) break;
-    inTime = yield heartbeat;
-  }
-  const first = from === 'latest' ? Math.max(0, port.height - 1) : from;
-  let [next, index] = [first, firstIndex];
-  // `latest` will be another block when a client reconnects that has received none. With hashes, such
-  // a client must also learn if the blocks before its first one were replaced meanwhile.
-  if ((from === 'latest' || hasHashes) && unchecked === undefined && inTime) {
-    const id = await idBefore(blockCache, next, index, hasHashes);
-    if (id !== undefined) inTime = yield id;
-  }
-  const resume = (reason: string): string =>
-    formatEvent('resume', { from: String(next), ...(index > 0 && { index }), reason });
-  const heights = heightWaiters.watch(heartbeatIntervalMs, signal);
-  try {
-    while (inTime && !signal.aborted) {
-      if (unchecked !== undefined) {
+  const positionOf = positionsWith(hasHashes);
+  const findFirst = (): BlockNumber => (from === 'latest' ? Math.max(0, port.height - 1) : from);
+  const place = { block: findFirst(), index };
+
+  async function* read(): Chunks {
+    const isCaughtUp = (): boolean => !port.isCatchingUp;
+    while (from === 'latest' && !(await pollUntil(isCaughtUp, heartbeatIntervalMs, signal)))
+      yield heartbeat;
+    const first = findFirst();
+    place.block = first;
+    // `latest` will be another block when a client reconnects that has received none. With hashes, such
+    // a client must also learn if the blocks before its first one were replaced meanwhile.
+    if ((from === 'latest' || hasHashes) && unchecked === undefined) {
+      const id = await idBefore(blockCache, first, index, hasHashes);
+      if (id !== undefined) yield id;
+    }
+    const heights = heightWaiters.watch(heartbeatIntervalMs, signal);
+    try {
+      while (unchecked !== undefined) {
         await heights.waitFor(unchecked.number + 1);
         const check = await checkKnownBlock(channel, unchecked, signal);
-        if (typeof check === 'object') {
-          yield resume(check.code);
-          return;
+        if (typeof check === 'object') return check.code;
+        if (check === 'present') break;
+        yield heartbeat;
+      }
+      while (!signal.aborted) {
+        const next = place.block;
+        if (until !== undefined && next > until) {
+          // An EventSource reconnects after the end. With this position, that request gets 204.
+          if (next === first)
+            yield (await idBefore(blockCache, next, 0, hasHashes)) ??
+              formatId(formatPosition(next - 1));
+          return 'end';
         }
-        if (check === 'present') unchecked = undefined;
-        else if (!signal.aborted) inTime = yield heartbeat;
-        continue;
+        if (next >= port.height) {
+          const hasBlock = await heights.waitFor(next + 1);
+          if (!hasBlock && !signal.aborted) yield heartbeat;
+          continue;
+        }
+        const wanted = Math.min((await format.skipBlocks?.(next)) ?? next, (until ?? Infinity) + 1);
+        if (wanted > next) {
+          [place.block, place.index] = [wanted, 0];
+          const id = await idBefore(blockCache, wanted, 0, hasHashes);
+          if (id !== undefined) yield id;
+          continue;
+        }
+        const block = await format.read(blockCache, next);
+        if (isProblem(block)) return block.code;
+        do {
+          const events = await format.events(block, place.index, positionOf);
+          movePast(place, events);
+          if (events.chunk.length > 0) yield events.chunk;
+        } while (place.index > 0 && !signal.aborted);
       }
-      if (until !== undefined && next > until) {
-        // An EventSource reconnects after the end. With this position, that request gets 204.
-        const id = next === first ? await idBefore(blockCache, next, 0, hasHashes) : '';
-        yield (id ?? formatId(formatPosition(next - 1))) + formatEvent('end', {});
-        return;
-      }
-      if (next >= port.height) {
-        const hasBlock = await heights.waitFor(next + 1);
-        if (!hasBlock && !signal.aborted) inTime = yield heartbeat;
-        continue;
-      }
-      const wanted = Math.min((await format.skipBlocks?.(next)) ?? next, (until ?? Infinity) + 1);
-      if (wanted > next) {
-        [next, index] = [wanted, 0];
-        const id = await idBefore(blockCache, next, 0, hasHashes);
-        if (id !== undefined) inTime = yield id;
-        continue;
-      }
-      const block = await format.read(blockCache, next);
-      if (isProblem(block)) {
-        yield resume(block.code);
-        return;
-      }
-      do {
-        const events = await format.events(block, index, positionOf);
-        if (events.chunk.length > 0) inTime = yield events.chunk;
-        index = events.next ?? 0;
-      } while (index > 0 && inTime && !signal.aborted);
-      if (index === 0) next++;
+      return 'restart';
+    } finally {
+      heights.close();
     }
-  } finally {
-    heights.close();
   }
-  yield resume(inTime ? 'restart' : 'slow');
+  return sendEvents(place, read(), signal);
 }
+
+export function movePast(place: StreamPlace, { next = 0 }: Events): void {
+  place.index = next;
+  if (next === 0) place.block++;
+}
+
+export const positionsWith =
+  (hasHashes: boolean): PositionOf =>
+  ({ number, hash }, index) =>
+    formatPosition(number, hasHashes ? hash : undefined, index);
 
 /**
  * Sets the client's position to just before this transaction. Undefined if the hash for it cannot be
