@@ -68,7 +68,7 @@ t.test('time: names the first block of that time or a later one', async (t) => {
 
 t.test('time: a stream waits until the chain reaches it, also after a reconnect', async (t) => {
   const { app, port } = createTestApi(t);
-  const url = `/v1/blocks/stream?from=${at('03')}&until=4`;
+  const url = `/v1/blocks/stream?from=${at('03')}&until=4&positions=plain`;
   const first = app.inject(url).then(({ body }) => idsOf(body));
   for (const data of 'abcd') {
     await until(() => port.main.heightCallbacks.size === 1);
@@ -88,7 +88,9 @@ t.test('creator: only the blocks with its transactions are read', async (t) => {
   const list = await app.inject(`/v1/transactions?${query}`);
   t.match(list.json(), { length: 2, 0: { data: '8' }, 1: { data: '16' } });
   t.notOk(list.headers['link']);
-  const { body } = await app.inject(`/v1/transactions/stream?${query}&from=0&until=19`);
+  const { body } = await app.inject(
+    `/v1/transactions/stream?positions=plain&${query}&from=0&until=19`,
+  );
   t.strictSame(idsOf(body), ['8:0', '16:0']);
   t.match(body, /id: 19\n\nevent: end/);
   t.equal(main.blockReads, 6, 'the last page of the list is read again after its confirmation');

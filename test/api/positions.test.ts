@@ -49,12 +49,14 @@ t.test('positions: a text is accepted only in the form in which it is written', 
   t.strictSame(rewritten, accepted);
 });
 
-t.test('streams: ids have hashes on request, and each of them resumes', async (t) => {
+t.test('streams: ids have hashes by default, and each of them resumes', async (t) => {
   const { app, hashes } = await startOrderer(t);
   for (const stream of streams) {
     const url = `${stream}?from=1&until=3`;
-    const plain = idsOf((await app.inject(url)).body);
-    const ids = idsOf((await app.inject(`${url}&positions=hashed`)).body);
+    const plain = idsOf((await app.inject(`${url}&positions=plain`)).body);
+    const ids = idsOf((await app.inject(url)).body);
+    t.strictSame(idsOf((await app.inject(`${url}&positions=hashed`)).body), ids);
+    t.strictSame(idsOf((await app.inject(`${url}&after=0`)).body), ids, 'after a plain position');
     const withHash = (id: string): string => `${id}@${hashes[Number.parseInt(id, 10)]}`;
     t.strictSame(ids, ['0', ...plain].map(withHash), stream);
     for (const [index, id] of ids.slice(0, -1).entries()) {

@@ -12,12 +12,14 @@ import { until } from '../support/until.ts';
 
 const writer = new Writer();
 const streamRequest = (query = '', headers = ''): string =>
-  `GET /v1/blocks/stream${query} HTTP/1.1\r\nHost: x\r\n${headers}\r\n`;
+  `GET /v1/blocks/stream?positions=plain${query} HTTP/1.1\r\nHost: x\r\n${headers}\r\n`;
 
 t.test('stream: sends stored blocks, and resumes after Last-Event-ID', async (t) => {
   const { app, port } = createTestApi(t);
   for (const data of ['a', 'b', 'c']) port.main.extend(writer.envelope(data));
-  const all = await app.inject('/v1/blocks/stream?from=oldest&until=3&transactions=none');
+  const all = await app.inject(
+    '/v1/blocks/stream?positions=plain&from=oldest&until=3&transactions=none',
+  );
   t.match(all.headers['content-type'], 'text/event-stream');
   t.match(all.body, /^retry: 15000\n\nid: 0\nevent: block\ndata: \{"number":"0",.*\}\n\nid: 1\n/);
   t.same(all.body.match(/^(id: \d+|event: end)$/gm), [
@@ -28,9 +30,15 @@ t.test('stream: sends stored blocks, and resumes after Last-Event-ID', async (t)
     'event: end',
   ]);
   const headers = { 'last-event-id': '1' };
-  const rest = await app.inject({ url: '/v1/blocks/stream?from=0&until=3', headers });
+  const rest = await app.inject({
+    url: '/v1/blocks/stream?positions=plain&from=0&until=3',
+    headers,
+  });
   t.same(rest.body.match(/^id: \d+$/gm), ['id: 2', 'id: 3']);
-  const start = { url: '/v1/blocks/stream?from=2&until=3', headers: { 'last-event-id': '' } };
+  const start = {
+    url: '/v1/blocks/stream?positions=plain&from=2&until=3',
+    headers: { 'last-event-id': '' },
+  };
   t.same((await app.inject(start)).body.match(/^id: \d+$/gm), ['id: 2', 'id: 3']);
   const bad = await app.inject({ url: '/v1/blocks/stream', headers: { 'last-event-id': 'x' } });
   t.equal(bad.json().code, 'schema');
@@ -45,10 +53,10 @@ t.test('stream: a client cut off before the first event misses no block', async 
   reader.socket.destroy();
   port.main.extend(writer.envelope('b'));
   const headers = { 'last-event-id': '0' };
-  const rest = await app.inject({ url: '/v1/blocks/stream?until=2', headers });
+  const rest = await app.inject({ url: '/v1/blocks/stream?positions=plain&until=2', headers });
   t.same(rest.body.match(/^id: \d+$/gm), ['id: 1', 'id: 2']);
   const fromStart = await app.inject({
-    url: '/v1/blocks/stream?until=1',
+    url: '/v1/blocks/stream?positions=plain&until=1',
     headers: { 'last-event-id': '-1' },
   });
   t.same(fromStart.body.match(/^id: \d+$/gm), ['id: 0', 'id: 1']);
@@ -99,7 +107,7 @@ t.test('stream: `latest` is the newest block of the channel, not of a new ordere
 
 t.test('stream: follows the chain, with heartbeats while there is no new block', async (t) => {
   const { tcpPort, port } = await startTestApi(t, {}, { heartbeatIntervalMs: 5 });
-  const reader = new RawHttpConnection(tcpPort).send(streamRequest('?from=1'));
+  const reader = new RawHttpConnection(tcpPort).send(streamRequest('&from=1'));
   await reader.waitFor(/: heartbeat/);
   port.main.extend(writer.envelope('a'));
   await reader.waitFor(/id: 1\nevent: block/);
@@ -135,7 +143,7 @@ t.test('stream: disconnects a client that reads nothing, without buffering', asy
   const cut = new Promise((resolve) => {
     app.server.once('connection', (socket) => socket.once('close', resolve));
   });
-  const reader = new RawHttpConnection(tcpPort).send(streamRequest('?from=0&transactions=full'));
+  const reader = new RawHttpConnection(tcpPort).send(streamRequest('&from=0&transactions=full'));
   reader.socket.pause();
   await cut;
   t.ok(port.main.blockReads < blocks, 'the rest of the chain was not read');

@@ -177,7 +177,7 @@ t.test('transaction stream: resumes after each id, also within a block', async (
   port.main.extend(ann.envelope('[1,\n2]'), bob.envelope(long), ann.envelope('3'));
   port.main.extend(bob.envelope('4'));
   port.main.extend(ann.envelope('5'));
-  const url = `/v1/transactions/stream?from=0&until=3&decode=json&creator=${fingerprintOf(ann)}`;
+  const url = `/v1/transactions/stream?positions=plain&from=0&until=3&decode=json&creator=${fingerprintOf(ann)}`;
   const after = (id: string) => app.inject({ url, headers: { 'last-event-id': id } });
   const { body } = await after('');
   t.strictSame(body.match(/(?<=^id: ).*/gm), ['0', '1:0', '1:2', '1', '2', '3:0', '3']);
@@ -215,6 +215,7 @@ t.test('header stream: has certificates, and config blocks in stored form', asyn
   const events = eventsOf((await app.inject('/v1/headers/stream?from=0&until=1')).body);
   const [genesis] = await port.main.blocks(0, 1, 1);
   t.equal(events[0]?.value.configBlock, Buffer.from(genesis!).toString('base64'));
-  t.strictSame(events[1], { id: '1', value: (await app.inject('/v1/blocks/1/header')).json() });
+  const header = (await app.inject('/v1/blocks/1/header')).json();
+  t.strictSame(events[1], { id: `1@${header.hash}`, value: header });
   for (const { value } of events) t.ok(isValid(schemas, schemas.HeaderEvent, value));
 });

@@ -227,9 +227,7 @@ t.test('sidecar: gives the answers of an orderer', async (t) => {
     ].map((name) => `blocks/${name}`),
     'blocks?limit=2&transactions=none',
     'log/policy',
-    ...['blocks', 'headers', 'transactions'].map(
-      (name) => `${name}/stream?from=0&${until}&positions=hashed`,
-    ),
+    ...['blocks', 'headers', 'transactions'].map((name) => `${name}/stream?from=0&${until}`),
     ...[`${block.number}:0@${block.hash}`, `1@${'0'.repeat(64)}`, '999', 'x'].map(
       (after) => `transactions/stream?after=${after}&${until}`,
     ),

@@ -34,9 +34,9 @@ const rangeParameters = {
   ),
   until: parameter('Last block. Without it, the stream follows the chain', uint64Text),
   positions: enumParameter(
-    '`hashed`: each id ends with `@` and the hash of its block, so that a client that continues after it gets 409 `history-replaced` if the chain no longer has that block. A position with a hash implies this',
-    ['plain', 'hashed'],
-    'plain',
+    '`hashed`: each id ends with `@` and the hash of its block, so that a client that continues after it gets 409 `history-replaced` if the chain no longer has that block. `plain` leaves out the hash, unless the position of the request has one',
+    ['hashed', 'plain'],
+    'hashed',
   ),
   after: parameter(
     'The last `id` that the client has stored. It replaces `from`, and `Last-Event-ID` replaces both',
