@@ -3,15 +3,15 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { findFreeBasePort } from '../../cli/machine/addresses.ts';
 import { finishStart } from '../harness/closing.ts';
-import {
-  environmentWithout,
-  type RunningService,
-  startServers,
-  waitUntil,
-} from '../harness/servers.ts';
+import { type RunningService, startServers, waitUntil } from '../harness/servers.ts';
 import { ownBuild } from '../rest/build.ts';
 import type { NetworkOptions } from '../rest/conditions.ts';
-import { type BenchNetwork, serverPids, startBenchNetwork } from '../rest/network.ts';
+import {
+  type BenchNetwork,
+  clientEnvironment,
+  serverPids,
+  startBenchNetwork,
+} from '../rest/network.ts';
 import { isServing } from './zookeeper.ts';
 
 /** With `orderers`, it is ours, and its last process is the gateway. Otherwise it is ZooKeeper. */
@@ -34,7 +34,7 @@ export async function startWithGateway(options: OrdererOptions): Promise<Coordin
 }
 
 /** Runs `verbatim coordination start` as the unit and the image do. Resolves when the gateway is ready. */
-export async function startGateway(orderers: BenchNetwork, id: number) {
+export async function startGateway(orderers: BenchNetwork, id: number, build = ownBuild) {
   const { home } = orderers;
   const folder = join(home.path, `gateway${id}`);
   const port = await findFreeBasePort(1);
@@ -43,8 +43,8 @@ export async function startGateway(orderers: BenchNetwork, id: number) {
     name: `Gateway ${id}`,
     folder,
     executable: process.execPath,
-    args: ['--no-memory-reducer', ownBuild.commandLine, 'coordination', 'start', ...options],
-    environment: { ...environmentWithout(/^VERBATIM_API/), VERBATIM_HOME: home.path },
+    args: ['--no-memory-reducer', build.commandLine, 'coordination', 'start', ...options],
+    environment: clientEnvironment(orderers.network),
     isReady: () => isServing(port),
   };
   const [pid = 0] = await startServers(home, [gateway]);

@@ -13,6 +13,7 @@ const buildIn = (folder: string) => ({
   folder,
   orderer: join(folder, 'out/orderer/main.js'),
   commandLine: join(folder, 'out/deploy/cli.js'),
+  library: join(folder, 'out/package/node.js'),
 });
 
 export const ownBuild = buildIn(packageFolder);

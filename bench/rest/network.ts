@@ -16,7 +16,7 @@ import type { LaunchOptions } from '../../cli/supervisor/supervisor.ts';
 import { Client } from '../../client/client.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { finishStart, withStarted } from '../harness/closing.ts';
-import { requirePid } from '../harness/servers.ts';
+import { environmentWithout, requirePid } from '../harness/servers.ts';
 import { startInHome } from '../harness/temporary-home.ts';
 import { confineToOneCore } from '../harness/usage.ts';
 import { type Build, findUnbundled, ownBuild, runNetworkCommand } from './build.ts';
@@ -121,6 +121,12 @@ export function createBenchNetwork(options: Options) {
 
 /** The private keys of the writers besides the network's client, as a list of PEM texts. */
 export const writerKeysFile = ({ home }: Network): string => join(home, 'writer-keys.json');
+
+/** The variables with which a command reaches this network, and no other. */
+export const clientEnvironment = ({ home }: Network): NodeJS.ProcessEnv => ({
+  ...environmentWithout(/^VERBATIM_(API|PASS)/),
+  VERBATIM_HOME: home,
+});
 
 /** Process IDs of all orderers. Throws a Failure if one has exited. */
 export const ordererPids = ({ orderers, home }: Network): number[] =>
