@@ -4,6 +4,7 @@ import { Option } from 'commander';
 import { Failure } from '../base/failure.ts';
 import { describeFaultModel } from '../cli/terminal/output.ts';
 import { faultModelOf } from '../ledger/fault-model.ts';
+import { callsCommand } from './calls/bench.ts';
 import { describeComparison, measureComparison } from './comparison.ts';
 import { contenderOptions, faultOptions, variantOptions } from './contenders.ts';
 import { coordinationCommand } from './coordination/bench.ts';
@@ -210,6 +211,7 @@ const command = declareCommand(
   bench,
 )
   .enablePositionalOptions()
+  .addCommand(callsCommand)
   .addCommand(reportCommand)
   .addCommand(sweepCommand)
   .addCommand(timelineCommand)

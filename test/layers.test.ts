@@ -109,6 +109,7 @@ const layers: Readonly<Record<string, Rule>> = {
   deploy: { imports: ['bench', 'cli', 'cli/commands/', 'dashboard/build.mjs', 'node:'] },
 
   bench: driver,
+  'bench/calls/': { imports: [...driver.imports, 'etcd3'] },
   'bench/coordination/': driver,
   'bench/etcd/': driver,
   'bench/fabric/': { imports: [...driver.imports, '@grpc/grpc-js'] },

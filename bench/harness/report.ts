@@ -19,7 +19,12 @@ export function showProgress(text: string): void {
 export type Line = readonly [name: string, text: string];
 
 /** A report without `--json`. */
-export type Text = { readonly lines?: readonly Line[]; readonly table?: readonly object[] };
+export type Text = {
+  readonly lines?: readonly Line[];
+  readonly table?: readonly object[];
+  /** A second table, which ends the report. */
+  readonly summary?: readonly object[];
+};
 
 /** Prints the report of a benchmark when it has ended. */
 export async function runAndPrint<Report>(
@@ -29,11 +34,14 @@ export async function runAndPrint<Report>(
 ): Promise<void> {
   const report = roundNumbers(await measuring.finally(() => showProgress('')));
   if (json) return printJson({ ...host, ...report });
-  const { lines = [], table } = describe(report);
+  const { lines = [], table, summary = [] } = describe(report);
   const machine: Line = ['machine', `${host.machine}, load average ${host.load} before the start`];
   for (const [name, text] of [machine, ['Ed25519', host.ed25519], ...lines])
     console.log(`${name.padEnd(12)}${text}`);
   if (table !== undefined) printTable(table);
+  if (summary.length === 0) return;
+  console.log();
+  printTable(summary);
 }
 
 /** Rounds fractions to three significant digits, since no measurement is more precise. */
