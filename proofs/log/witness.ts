@@ -28,8 +28,12 @@ export type OwnCheckpoint = {
 
 /** A request without an answer is repeated after this time. */
 export const repeatMs = 100;
-/** The pause after each answer to a peer, for each orderer that may lie. It bounds the work that they can cause. */
+/**
+ * The pause after an answer to a peer, for each orderer that may lie. It bounds the work that they can cause. There is none
+ * after the first request for one of the newest blocks, because a writer waits for it, and the blocks bound those.
+ */
 const pauseMs = 10;
+const newestBlocksMax = 16;
 
 export const cannotSign = unavailable('The key of this orderer cannot sign now.');
 
@@ -45,6 +49,11 @@ export type EpochParts = {
 export type Witness = ReturnType<typeof createWitness>;
 
 export function createWitness({ keeper, membership, services, waits }: EpochParts) {
+  /** By peer, the greatest height for which it has got a cosignature without a pause. */
+  const servedHeights = new Map<number, number>();
+  /** Peers that ask for the same checkpoint share its signature. */
+  let last: OwnCheckpoint | undefined;
+
   /** For a height that the ledger has reached. */
   async function cosign(height: number, secondsMax: number): Promise<OwnCheckpoint | Refusal> {
     const [hasNextBlock, nowMs] = [services.store.height > height, services.clock()];
@@ -64,14 +73,23 @@ export function createWitness({ keeper, membership, services, waits }: EpochPart
       },
     );
     if (isRefusal(unsigned)) return unsigned;
+    if (last?.text === unsigned.text && last.seconds === unsigned.seconds) return last;
     const signed = cosignedBytes(unsigned.text, BigInt(unsigned.seconds));
     const signature = await membership.signer.sign(signed);
-    return signature === undefined ? cannotSign : { ...unsigned, signature };
+    if (signature === undefined) return cannotSign;
+    last = { ...unsigned, signature };
+    return last;
   }
 
   async function serve(peer: number, request: Request): Promise<void> {
     const answer = await findAnswer(request);
     if (answer !== undefined && !waits.isClosed) membership.send(peer, encodeMessage(answer));
+    const newHeightMin = Math.max(
+      (servedHeights.get(peer) ?? 0) + 1,
+      services.store.height - newestBlocksMax,
+    );
+    if (answer?.kind === 'timed-cosignature' && answer.height >= newHeightMin)
+      return void servedHeights.set(peer, answer.height);
     await waits.wait(pauseMs * Math.max(1, membership.config.faultModel.b));
   }
 

@@ -1,6 +1,9 @@
 /** The time in cosignatures: current while the log is idle, true whatever others ask, and cheap. */
+
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
+import { systemTimers } from '../../orderer/runtime/system-timers.ts';
 import {
   cosignedBytes,
   formatCheckpoint,
@@ -132,6 +135,28 @@ t.test(
     t.strictSame([...kinds], ['cosignature']);
   },
 );
+
+t.test('cosignatures: a peer gets one for each new block at once, and no more', async (t) => {
+  const { chain } = startGroup(t, ...Array.from({ length: 40 }, (_, row) => `${row}`));
+  // No pause ends.
+  t.intercept(systemTimers, 'after', { value: () => () => {} });
+  const group = new LogGroup(chain);
+  t.teardown(() => group.close());
+  const answered: number[] = [];
+  group.members[0]!.tamper = (frame) => void answered.push(Object(decodeMessage(frame)).height);
+  await whenAvailable(() => group.members[0]!.log.readTile({ level: 0, index: 0, width: 1 }));
+  const ask = async (peer: number, heights: readonly number[]): Promise<number[]> => {
+    for (const height of heights) {
+      const request = encodeMessage({ kind: 'timed-request', height, seconds: now });
+      group.members[0]!.log.onFrame(peer, request);
+      await nextTurn();
+    }
+    return answered.splice(0);
+  };
+  t.strictSame(await ask(1, [38, 39, 40, 41]), [38, 39, 40, 41]);
+  t.strictSame(await ask(2, [40, 40, 40, 41]), [40, 40], 'a liar that repeats a request');
+  t.strictSame(await ask(3, [2, 3, 4, 5]), [2], 'a liar that walks through old blocks');
+});
 
 t.test('messages: those with a time have one encoding', async (t) => {
   const random = new SeededRandom(1n, 'timed messages');
