@@ -11,7 +11,15 @@ import type { BlockNumber } from '../ledger/types.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import { parseEntry } from './entry.ts';
 import { leafHash, rootOfInclusion } from './merkle.ts';
-import { entryInBundle, servedBytesOf, type Tile, TiledTree, tileAt, tileWidth } from './tiles.ts';
+import {
+  entryInBundle,
+  rootsOfTiles,
+  servedBytesOf,
+  type Tile,
+  TiledTree,
+  tileAt,
+  tileWidth,
+} from './tiles.ts';
 
 export type Consistency =
   | { readonly kind: 'consistent' }
@@ -38,7 +46,9 @@ export async function checkConsistency(
     return bytes.length === servedBytesOf(tile) ? bytes : new Uint8Array(servedBytesOf(tile));
   };
   const index = earlier.size - 1;
-  const inclusion = await new TiledTree(sha256, later.size, read).inclusion(index);
+  const inclusion = await new TiledTree(sha256, later.size, rootsOfTiles(sha256, read)).inclusion(
+    index,
+  );
   const leadsTo = ({ size, root }: Checkpoint): boolean =>
     equalBytes(rootOfInclusion(sha256, inclusion, size)!, root);
   if (!leadsTo(later)) return { kind: 'false-tiles' };

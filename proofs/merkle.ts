@@ -73,6 +73,57 @@ export function rootOfInclusion(
   return hash;
 }
 
+type Leaf = Pick<Inclusion, 'index' | 'leaf'>;
+
+/** The largest subtrees that have none of these leaves, from left to right. Their roots prove all of the leaves together. */
+export function siblingsOfAll(indexes: readonly number[], size: number): Range[] {
+  const within = (start: number, end: number, inside: readonly number[]): Range[] => {
+    if (inside.length === 0) return [{ start, end }];
+    if (end - start === 1) return [];
+    const middle = start + leftHalfOf(end - start);
+    const [left, right] = split(inside, (index) => index < middle);
+    return [...within(start, middle, left), ...within(middle, end, right)];
+  };
+  return within(0, size, indexes);
+}
+
+/**
+ * The root of the tree that has these leaves, and the path of each. `hashes`: the concatenated roots of `siblingsOfAll`.
+ * Each node is hashed once, however many paths it is on. Undefined if no such tree exists, or two leaves have one index.
+ */
+export function joinLeaves(
+  sha256: Sha256,
+  size: number,
+  leaves: readonly Leaf[],
+  hashes: Uint8Array,
+): { readonly root: Uint8Array; readonly paths: Uint8Array[][] } | undefined {
+  const indexes = new Set(leaves.map(({ index }) => index));
+  if (indexes.size < leaves.length || leaves.some(({ index }) => index >= size)) return undefined;
+  const paths = leaves.map((): Uint8Array[] => []);
+  let usedBytes = 0;
+  const rootOf = (start: number, end: number, rows: readonly number[]): Uint8Array => {
+    if (rows.length === 0) {
+      usedBytes += hashBytes;
+      return hashes.subarray(usedBytes - hashBytes, usedBytes);
+    }
+    if (end - start === 1) return leaves[rows[0]!]!.leaf;
+    const middle = start + leftHalfOf(end - start);
+    const [leftRows, rightRows] = split(rows, (row) => leaves[row]!.index < middle);
+    const left = rootOf(start, middle, leftRows);
+    const right = rootOf(middle, end, rightRows);
+    for (const row of leftRows) paths[row]!.push(right);
+    for (const row of rightRows) paths[row]!.push(left);
+    return nodeHash(sha256, left, right);
+  };
+  const root = rootOf(0, size, [...leaves.keys()]);
+  return usedBytes === hashes.length ? { root, paths } : undefined;
+}
+
+const split = (all: readonly number[], isLeft: (each: number) => boolean): [number[], number[]] => [
+  all.filter(isLeft),
+  all.filter((each) => !isLeft(each)),
+];
+
 /**
  * The consistency proof of RFC 6962 §2.1.2, from the tree that ends with this leaf to the larger one that has this
  * path. It has the root of the largest subtree that ends with the leaf, and then the path of that subtree. The root

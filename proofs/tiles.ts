@@ -14,6 +14,7 @@ import {
   rootOfHashes,
   type Sha256,
   siblingsOf,
+  siblingsOfAll,
 } from './merkle.ts';
 
 export const tileWidth = 256;
@@ -77,18 +78,33 @@ export const entryInBundle = (bundle: Uint8Array, row: number): Uint8Array =>
 export const hashEntries = (sha256: Sha256, entries: Uint8Array): Uint8Array =>
   concat(splitEntries(entries).map((entry) => leafHash(sha256, entry)));
 
-/** Computes roots and paths of the tree of one size from its tiles. It reads each tile once. */
+/** The root above `count` neighbouring hashes of a tile, from this row on. `count` is a power of two. */
+export type RootInTile = (tile: Tile<number>, row: number, count: number) => Promise<Uint8Array>;
+
+/** It reads each tile once. `readTile` returns as many hashes as the tile is wide, or rejects. */
+export function rootsOfTiles(
+  sha256: Sha256,
+  readTile: (tile: Tile<number>) => Promise<Uint8Array>,
+): RootInTile {
+  const tiles = new Map<string, Uint8Array>();
+  return async (tile, row, count) => {
+    const path = formatTilePath(tile);
+    const hashes = tiles.get(path) ?? (await readTile(tile));
+    tiles.set(path, hashes);
+    return rootOfHashes(sha256, hashes.subarray(row * hashBytes, (row + count) * hashBytes));
+  };
+}
+
+/** Computes roots and paths of the tree of one size from its tiles. */
 export class TiledTree {
   readonly #sha256: Sha256;
   readonly #size: number;
-  readonly #readTile: (tile: Tile<number>) => Promise<Uint8Array>;
-  readonly #tiles = new Map<string, Uint8Array>();
+  readonly #rootInTile: RootInTile;
 
-  /** `readTile` returns as many hashes as the tile is wide, or rejects. */
-  constructor(sha256: Sha256, size: number, readTile: (tile: Tile<number>) => Promise<Uint8Array>) {
+  constructor(sha256: Sha256, size: number, rootInTile: RootInTile) {
     this.#sha256 = sha256;
     this.#size = size;
-    this.#readTile = readTile;
+    this.#rootInTile = rootInTile;
   }
 
   root(): Promise<Uint8Array> {
@@ -100,6 +116,13 @@ export class TiledTree {
     const path: Uint8Array[] = [];
     for (const sibling of siblingsOf(index, this.#size)) path.push(await this.#rootOf(sibling));
     return { index, size: this.#size, leaf, path };
+  }
+
+  /** The concatenated hashes that prove these leaves together. */
+  async siblingHashes(indexes: readonly number[]): Promise<Uint8Array> {
+    const hashes: Uint8Array[] = [];
+    for (const range of siblingsOfAll(indexes, this.#size)) hashes.push(await this.#rootOf(range));
+    return concat(hashes);
   }
 
   /** The range is that of a node of the tree. */
@@ -114,16 +137,7 @@ export class TiledTree {
     let level = 0;
     while (hashCountOf(level + 1, count) > 0) level++;
     const position = hashCountOf(level, start);
-    const tile = await this.#read(tileAt(level, position, this.#size));
-    const from = (position % tileWidth) * hashBytes;
-    const hashes = tile.subarray(from, from + hashCountOf(level, count) * hashBytes);
-    return rootOfHashes(this.#sha256, hashes);
-  }
-
-  async #read(tile: Tile<number>): Promise<Uint8Array> {
-    const path = formatTilePath(tile);
-    const hashes = this.#tiles.get(path) ?? (await this.#readTile(tile));
-    this.#tiles.set(path, hashes);
-    return hashes;
+    const tile = tileAt(level, position, this.#size);
+    return this.#rootInTile(tile, position % tileWidth, hashCountOf(level, count));
   }
 }

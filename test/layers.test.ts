@@ -306,7 +306,7 @@ const layers: Readonly<Record<string, Rule>> = {
   api: { imports: ['api/formats/'], types: ['proofs', ...pureLedger] },
   'api/formats/': { imports: pureLedger },
 
-  'proofs/log/': { imports: ['proofs', 'ledger/', 'base/io/', 'native', 'node:zlib'] },
+  'proofs/log/': { imports: ['proofs', 'ledger/', 'base/io/', 'native', 'lru-cache', 'node:zlib'] },
   // Formats and verifiers, which also run in a browser.
   proofs: { imports: pureLedger },
 

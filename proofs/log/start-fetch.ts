@@ -11,7 +11,7 @@
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { parseEntry } from '../entry.ts';
 import { leafHash, nodeHash, rootOfInclusion, type Sha256, siblingsOf } from '../merkle.ts';
-import { hashEntries, TiledTree } from '../tiles.ts';
+import { hashEntries, rootsOfTiles, TiledTree } from '../tiles.ts';
 import { encodeMessage, type Offer } from './messages.ts';
 import { encodeState, startOf, type TreeState } from './tree-state.ts';
 import { type EpochParts, repeatMs } from './witness.ts';
@@ -114,8 +114,12 @@ export function createStartFetch({ keeper, membership, services, waits }: EpochP
 
 /** The root covers every item of the edge, and no other tile is needed for it. */
 const rootOf = (sha256: Sha256, { size, edge }: TreeState): Promise<Uint8Array> =>
-  new TiledTree(sha256, size, async ({ level }) =>
-    level === 0 ? hashEntries(sha256, edge[0]!) : edge[level]!,
+  new TiledTree(
+    sha256,
+    size,
+    rootsOfTiles(sha256, async ({ level }) =>
+      level === 0 ? hashEntries(sha256, edge[0]!) : edge[level]!,
+    ),
   ).root();
 
 /** The proof is that of the first entry after the start. The hashes to the left of its path make up the tree before it. */

@@ -2,11 +2,13 @@
  * The Merkle tree of a log: full tiles on disk, and the others in memory. On level 0 it stores the entries, because
  * their hashes follow from them, and because they tell which block a leaf belongs to. One call at a time.
  */
+
 import { concat, empty } from '../../ledger/protobuf.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { type Entry, entryBytes, parseEntry } from '../entry.ts';
 import { rootOfHashes, type Sha256 } from '../merkle.ts';
 import { hashCountOf, hashEntries, type Tile, TiledTree, tileAt, tileWidth } from '../tiles.ts';
+import { TileCache } from './tile-cache.ts';
 import { type TreeFiles, tileBytesOf } from './tree-files.ts';
 import { mapTiles, type TreeHasher } from './tree-hasher.ts';
 import { edgeWidthsOf, itemBytesOf, startOf, type TreeState } from './tree-state.ts';
@@ -14,12 +16,16 @@ import { edgeWidthsOf, itemBytesOf, startOf, type TreeState } from './tree-state
 export class StoredTree {
   readonly #files: TreeFiles;
   readonly #sha256: Sha256;
+  readonly #cache: TileCache;
   #state: TreeState;
 
   constructor(files: TreeFiles, sha256: Sha256, state: TreeState) {
     this.#files = files;
     this.#sha256 = sha256;
     this.#state = state;
+    this.#cache = new TileCache(sha256, (level, index) =>
+      this.readItems({ level, index, width: tileWidth }),
+    );
   }
 
   get state(): TreeState {
@@ -60,7 +66,7 @@ export class StoredTree {
     return index < hashCountOf(level + 1, firstIndex) ? 'pruned' : 'stored';
   }
 
-  /** The items of a stored tile: entries on level 0, and hashes above. */
+  /** The items of a stored tile, past the cache: entries on level 0, and hashes above. */
   async readItems({ level, index, width }: Tile<number>): Promise<Uint8Array> {
     const { size, edge } = this.#state;
     const isFull = index < hashCountOf(level + 1, size);
@@ -75,13 +81,14 @@ export class StoredTree {
 
   /** The tree as it was at a size from `firstIndex` on. */
   atSize(size: number): TiledTree {
-    return new TiledTree(this.#sha256, size, (tile) => this.readHashes(tile));
+    return new TiledTree(this.#sha256, size, this.#cache.rootInTile);
   }
 
   /** The index is from `firstIndex` on. */
   async readEntryBytes(index: number): Promise<Uint8Array> {
-    const entries = await this.readItems(tileAt(0, index, index + 1));
-    return entries.subarray(-entryBytes);
+    const tile = tileAt(0, index, index + 1);
+    const entries = await this.#cache.readItems(tile);
+    return entries.subarray((tile.width - 1) * entryBytes, tile.width * entryBytes);
   }
 
   async readEntry(index: number): Promise<Entry> {
@@ -95,8 +102,12 @@ export class StoredTree {
     // Each block has at least one entry. So the range is narrow where blocks are small.
     let [low, high] = [firstIndex + (block - firstBlock), size - (height - block)];
     while (low < high) {
-      const middle = Math.ceil((low + high) / 2);
-      const entry = await this.readEntry(middle);
+      // As long as it can, the search probes the first entries of tiles, which it mostly knows without the disk.
+      const half = Math.ceil((low + high) / 2);
+      const tile = Math.round(half / tileWidth);
+      const isAtTile = tile * tileWidth > low && tile * tileWidth <= high;
+      const middle = isAtTile ? tile * tileWidth : half;
+      const entry = await (isAtTile ? this.#cache.readStart(tile) : this.readEntry(middle));
       const first = middle - entry.index;
       if (entry.block === block) return first;
       if (entry.block < block) low = middle + (block - entry.block);

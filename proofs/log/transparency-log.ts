@@ -2,13 +2,20 @@
  * The transparency log of one channel at one orderer. It lives as long as the channel runs, follows the setting
  * `proofs` through the epochs, and answers the API and the other orderers.
  */
+import { attempt } from '../../base/attempt.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { empty, equalBytes } from '../../ledger/protobuf.ts';
+import { empty } from '../../ledger/protobuf.ts';
 import type { BlockNumber, Place } from '../../ledger/types.ts';
 import { identifyLog, proofsOffCause } from '../chain-policy.ts';
-import { isRefusal, type LogReads, type Refusal, unavailable } from '../log-reads.ts';
-import { rootOfInclusion } from '../merkle.ts';
+import {
+  type EntriesProof,
+  isRefusal,
+  type LogReads,
+  type Refusal,
+  unavailable,
+} from '../log-reads.ts';
 import type { EntryProof } from '../proof.ts';
+import { openBatch } from '../proof-batch.ts';
 import { bundleEntries, type Tile } from '../tiles.ts';
 import { type Collector, createCollector, type SignedCheckpoint } from './collector.ts';
 import { decodeMessage } from './messages.ts';
@@ -27,6 +34,9 @@ type Consenter = {
   readonly collector: Collector;
   readonly startFetch: StartFetch;
 };
+
+/** `paths`: of the entries that are no refusals. */
+type ProvedEntries = EntriesProof & { readonly paths: readonly Uint8Array[][] };
 
 /** Each attempt waits 100 ms for cosignatures, so a reader waits two seconds at most. */
 const attemptsMax = 20;
@@ -108,28 +118,58 @@ export class TransparencyLog implements LogReads {
     return isRefusal(checkpoint) ? checkpoint : checkpoint.note;
   }
 
-  async proveEntry({ block, index: indexInBlock }: Place): Promise<EntryProof | Refusal> {
-    const keeper = this.#keeper;
+  async proveEntry(place: Place): Promise<EntryProof | Refusal> {
+    const proved = await this.#prove([place]);
+    if (isRefusal(proved)) return proved;
+    const { entries, paths, checkpoint } = proved;
+    return isRefusal(entries[0]) ? entries[0] : { ...entries[0]!, path: paths[0]!, checkpoint };
+  }
+
+  async proveEntries(places: readonly Place[]): Promise<EntriesProof | Refusal> {
+    const proved = await this.#prove(places);
+    if (isRefusal(proved)) return proved;
+    const { paths, ...batch } = proved;
+    return batch;
+  }
+
+  async #prove(places: readonly Place[]): Promise<ProvedEntries | Refusal> {
+    const [keeper, { store, crypto }] = [this.#keeper, this.#services];
     if (keeper === undefined) return this.#refusal;
-    if (block < keeper.log.block) {
+    const refusals = places.map(({ block }): Refusal | undefined => {
+      if (block >= store.height) return unavailable(`Block ${block} is not stored yet.`);
+      if (block >= keeper.log.block) return undefined;
       const why = `The log begins with block ${keeper.log.block}, and the transaction is in block ${block}.`;
       return { refusal: 'not-logged', why };
-    }
-    if (block >= this.#services.store.height)
-      return unavailable(`Block ${block} is not stored yet.`);
-    const checkpoint = await this.#collect(block + 1);
+    });
+    const blocks = places.filter((_, row) => !refusals[row]).map(({ block }) => block);
+    if (blocks.length === 0) return refusals[0]!;
+    const checkpoint = await this.#collect(Math.max(...blocks) + 1);
     if (isRefusal(checkpoint)) return checkpoint;
-    return keeper.read(checkpoint.height, async (tree): Promise<EntryProof | Refusal> => {
+    return keeper.read(checkpoint.height, async (tree): Promise<ProvedEntries | Refusal> => {
       const { firstBlock } = tree.state;
-      if (block < firstBlock)
-        return { refusal: 'pruned', why: `This orderer has no hashes before block ${firstBlock}.` };
-      const index = (await tree.sizeBefore(block)) + indexInBlock;
-      const inclusion = await tree.atSize(checkpoint.size).inclusion(index);
-      const root = rootOfInclusion(this.#services.crypto.sha256, inclusion);
-      if (root === undefined || !equalBytes(root, checkpoint.root))
-        throw new DamagedTileError(`the tiles above entry ${index} contradict each other`);
-      const entry = await tree.readEntryBytes(index);
-      return { entry, index, path: inclusion.path, checkpoint: checkpoint.note };
+      const why = `This orderer has no hashes before block ${firstBlock}.`;
+      const firstIndexes = new Map<BlockNumber, number>();
+      const entries: EntriesProof['entries'][number][] = [];
+      for (const [row, { block, index: indexInBlock }] of places.entries()) {
+        if (refusals[row] !== undefined || block < firstBlock) {
+          entries.push(refusals[row] ?? { refusal: 'pruned', why });
+          continue;
+        }
+        if (!firstIndexes.has(block)) firstIndexes.set(block, await tree.sizeBefore(block));
+        const index = firstIndexes.get(block)! + indexInBlock;
+        // A copy, because a view would take its whole tile to another thread.
+        entries.push({ index, entry: Uint8Array.from(await tree.readEntryBytes(index)) });
+      }
+      const found = entries.filter((each) => 'index' in each);
+      const hashes = await tree
+        .atSize(checkpoint.size)
+        .siblingHashes(found.map(({ index }) => index));
+      const paths = attempt(() => openBatch(crypto.sha256, found, hashes, checkpoint));
+      if (paths === undefined)
+        throw new DamagedTileError(
+          `the tiles above entry ${found[0]?.index} contradict each other`,
+        );
+      return { checkpoint: checkpoint.note, hashes, entries, paths };
     });
   }
 
@@ -191,11 +231,11 @@ export class TransparencyLog implements LogReads {
 
   /** If an epoch ends meanwhile, the consenters of the next one are asked. */
   async #collect(height: number): Promise<SignedCheckpoint | Refusal> {
-    for (let attempt = 1; ; attempt++) {
+    for (let count = 1; ; count++) {
       if (this.#keeper === undefined) return this.#refusal;
       if (this.#consenter === undefined) return unavailable('This orderer is not a consenter.');
       const result = await this.#consenter.collector.collect(height);
-      if (!isRefusal(result) || attempt === attemptsMax) return result;
+      if (!isRefusal(result) || count === attemptsMax) return result;
     }
   }
 

@@ -5,7 +5,7 @@ import { nodeCrypto as crypto, signerFromPem } from '../../ledger/crypto/node.ts
 import { privateKeyPemOfSeed } from '../../ledger/ed25519-seed.ts';
 import { identifyLog } from '../../proofs/chain-policy.ts';
 import { formatCheckpoint, parseCheckpoint } from '../../proofs/checkpoint.ts';
-import { isRefusal, type LogReads } from '../../proofs/log-reads.ts';
+import { isRefusal, type LogReads, unavailable } from '../../proofs/log-reads.ts';
 import { parseProof, verifyProof } from '../../proofs/proof.ts';
 import { formatNote } from '../../proofs/signed-note.ts';
 import { whenAvailable } from '../proofs/log-group.ts';
@@ -117,6 +117,7 @@ t.test('witness request: a liar gets no false checkpoint or hash into it', async
     main.transparencyLog = {
       readCheckpoint: () => log.readCheckpoint(),
       proveEntry: (place) => log.proveEntry(place),
+      proveEntries: async () => unavailable('Ask for each alone.'),
       readTile: (tile) => log.readTile(tile),
       ...lie,
     };
@@ -135,6 +136,7 @@ t.test(
     main.transparencyLog = {
       readCheckpoint: async () => checkpoint,
       proveEntry: async () => ({ ...parts, checkpoint }),
+      proveEntries: async () => unavailable('Ask for each alone.'),
       readTile: (tile) => log.readTile(tile),
     };
     const client = clientOf(chain, urls.slice(0, 1));

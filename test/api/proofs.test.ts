@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap';
 import { Client } from '../../client/client.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
-import { isRefusal, type LogReads } from '../../proofs/log-reads.ts';
+import { isRefusal, type LogReads, unavailable } from '../../proofs/log-reads.ts';
 import { verifyProof } from '../../proofs/proof.ts';
 import { entriesOf } from '../proofs/model-log.ts';
 import { serveLog } from '../proofs/served-log.ts';
@@ -129,7 +129,7 @@ t.test(
       },
       'short tiles': { readTile: async () => new Uint8Array(1) },
       denials: Object.fromEntries(
-        ['readCheckpoint', 'proveEntry', 'readTile'].map((name) => [
+        ['readCheckpoint', 'proveEntry', 'proveEntries', 'readTile'].map((name) => [
           name,
           async () => ({ refusal: 'not-logged', why: 'No.' }),
         ]),
@@ -139,6 +139,7 @@ t.test(
       main.transparencyLog = {
         readCheckpoint: () => log.readCheckpoint(),
         proveEntry: (place) => log.proveEntry(place),
+        proveEntries: async () => unavailable('Ask for each alone.'),
         readTile: (tile) => log.readTile(tile),
         ...lie,
       };

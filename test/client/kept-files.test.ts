@@ -150,6 +150,7 @@ t.test('history: restored orderers that wait for their restart call no file forg
     main.transparencyLog = {
       readCheckpoint: async () => unavailable('No quorum cosigns.'),
       proveEntry: (place) => log.proveEntry(place),
+      proveEntries: (places) => log.proveEntries(places),
       readTile: (tile) => log.readTile(tile),
     };
   await t.rejects(client.verifySince(checkpoint), /No quorum cosigns/);

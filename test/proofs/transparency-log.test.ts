@@ -1,7 +1,9 @@
 /** The Merkle tree of an orderer: its size, its cost, and its way back after a crash, damage and pruning. */
+
 import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { attempt } from '../../base/attempt.ts';
 import { diskFolder, type Folder } from '../../base/io/disk.ts';
 import {
   encodeBlock,
@@ -12,13 +14,14 @@ import {
   parseRawDataBlock,
 } from '../../ledger/block.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
-import { concat, messageField } from '../../ledger/protobuf.ts';
+import { concat, empty, messageField } from '../../ledger/protobuf.ts';
 import { parseCheckpoint } from '../../proofs/checkpoint.ts';
 import { checkConsistency } from '../../proofs/consistency.ts';
 import { decodeMessage, encodeMessage } from '../../proofs/log/messages.ts';
 import { treeFolderName } from '../../proofs/log/tree-files.ts';
 import { nativeHasher, referenceHasher } from '../../proofs/log/tree-hasher.ts';
 import { formatProof, verifyProof } from '../../proofs/proof.ts';
+import { encodeBatch, openBatch, parseBatch } from '../../proofs/proof-batch.ts';
 import { memoryDisk } from '../support/memory-folder.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 import { SignedChain } from '../support/signed-chain.ts';
@@ -92,6 +95,56 @@ t.test('log: each root is that of RFC 6962, and extends the ones before', async 
   for (let block = 1; block < chain.height; block++)
     t.ok(await isProven(member, block), `block ${block}`);
 });
+
+t.test(
+  'log: a batch has the same paths as single proofs, and no changed byte passes',
+  async (t) => {
+    const random = new SeededRandom(1n, 'batches');
+    const counts = Array.from({ length: 150 }, () => random.pick([1, 1, 2, 17, 255, 256, 900]));
+    const { chain, group } = startGroup(t, 1, []);
+    const { log } = group.members[0]!;
+    // The tree grows between the batches, so that what it keeps in memory is of smaller sizes.
+    for (let height = 10; height <= counts.length; height += 10) {
+      grow(chain, counts.slice(height - 10, height));
+      const drawn = Array.from({ length: 1 + random.below(30) }, () => {
+        const block = 1 + random.below(height);
+        return { block, index: random.below(counts[block - 1]!) };
+      });
+      const places = [...new Map(drawn.map((each) => [JSON.stringify(each), each])).values()];
+      await checkpointOf(group.members[0]!);
+      const { entries, ...proved } = await whenAvailable(() => log.proveEntries(places));
+      const items = entries
+        .filter((each) => 'index' in each)
+        .map((each) => ({ ...each, envelope: empty }));
+      const open = (bytes: Uint8Array) => {
+        const { checkpoint, hashes, items } = parseBatch(bytes, places.length);
+        const found = items.filter((each) => typeof each !== 'string');
+        return openBatch(crypto.sha256, found, hashes, parseCheckpoint(checkpoint));
+      };
+      const bytes = encodeBatch({ ...proved, items });
+      const found = open(bytes).map((path, row) => {
+        const proof = formatProof(
+          { ...proved, ...items[row]!, path },
+          envelopeOf(places[row]!.index),
+        );
+        const verdict = verifyProof(crypto, proof, group.policy);
+        return verdict.ok && { block: verdict.block, index: verdict.index };
+      });
+      t.strictSame(found, places);
+      const start =
+        Buffer.from(bytes).indexOf(proved.checkpoint) + Buffer.byteLength(proved.checkpoint);
+      const passing = Array.from(
+        { length: 50 },
+        () => start + random.below(bytes.length - start),
+      ).filter((at) => attempt(() => open(bytes.with(at, bytes[at]! ^ (1 << random.below(8))))));
+      t.strictSame(passing, []);
+    }
+    t.strictSame(
+      Buffer.from((await checkpointOf(group.members[0]!)).root),
+      Buffer.from(modelRootOf(chain)),
+    );
+  },
+);
 
 t.test('log: false tiles prove neither a replaced history nor a consistent one', async (t) => {
   const [original, restored] = [startGroup(t, 1, [300]), startGroup(t, 1, [100, 200])];

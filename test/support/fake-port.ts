@@ -137,6 +137,7 @@ export class FakeChannel implements ChannelPort {
   transparencyLog: ChannelPort['transparencyLog'] = {
     readCheckpoint: refuseLogRead,
     proveEntry: refuseLogRead,
+    proveEntries: refuseLogRead,
     readTile: refuseLogRead,
   };
   readonly blockOverrides = new Map<number, BlockReadResult>();

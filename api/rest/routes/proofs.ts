@@ -12,14 +12,16 @@ import {
 import { formatPolicy, proofsOffCause } from '../../../proofs/chain-policy.ts';
 import { isRefusal, type Refusal } from '../../../proofs/log-reads.ts';
 import { formatProof } from '../../../proofs/proof.ts';
+import { batchProofsMax, encodeBatch } from '../../../proofs/proof-batch.ts';
 import { parseTilePath } from '../../../proofs/tiles.ts';
-import { described, text } from '../../formats/json-schema.ts';
-import { isProblem, type Problem, problem } from '../../http/errors.ts';
+import { described, matching, text } from '../../formats/json-schema.ts';
+import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
 import { octetStreamType, textType } from '../../http/media-types.ts';
-import { httpResponse, noCache, textResponse } from '../../http/responses.ts';
+import { httpResponse, noCache, noStore, textResponse } from '../../http/responses.ts';
 import { confirmNewestBlocks } from '../../waits.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
+import { readProofBatch } from '../proof-batches.ts';
 import { unconfirmedProblem } from '../read-waits.ts';
 import { enumParameter, named, parameter, query, returns, uint64Text } from '../route-schemas.ts';
 import { hex } from '../text.ts';
@@ -58,6 +60,29 @@ export async function proofRoutes(app: App): Promise<void> {
       const envelope = query.envelope === 'true' ? Uint8Array.from(transaction.envelope) : empty;
       const proof = await channel.port.transparencyLog.proveEntry(place);
       return isRefusal(proof) ? problemOf(proof) : textResponse(formatProof(proof, envelope));
+    },
+  });
+
+  app.get('/proofs', {
+    schema: {
+      operationId: 'listProofs',
+      summary:
+        'Proofs of several transactions under one checkpoint, in a compact form. It denies none: ask for a missing one alone',
+      querystring: query({
+        ids: parameter(`Up to ${batchProofsMax} different IDs, separated by commas. Required`, {
+          title: `1 to ${batchProofsMax} IDs, separated by commas`,
+          ...matching(`^[0-9a-f]{64}(,[0-9a-f]{64}){0,${batchProofsMax - 1}}$`),
+        }),
+        envelope: enumParameter('`false`: without the envelopes', ['true', 'false'], 'true'),
+      }),
+      response: returns(octetStreamType),
+    },
+    async handler({ channel, query }) {
+      const ids = query.ids?.split(',');
+      if (ids === undefined || new Set(ids).size < ids.length)
+        return schemaProblem('ids', 'must have one or more different IDs');
+      const batch = await readProofBatch(channel, ids, query.envelope === 'true');
+      return httpResponse(octetStreamType, encodeBatch(batch), noStore);
     },
   });
 

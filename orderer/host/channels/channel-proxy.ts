@@ -209,7 +209,7 @@ export function createChannelProxy(
       'evidence',
     ),
     ledger: forward('block', 'blocks', 'numberOf', 'findBlockByTime', 'findBlocksByCreator'),
-    transparencyLog: forward('readCheckpoint', 'proveEntry', 'readTile'),
+    transparencyLog: forward('readCheckpoint', 'proveEntry', 'proveEntries', 'readTile'),
     administration: state.isAdministered
       ? forward(
           'admitsNewcomer',

@@ -1,12 +1,15 @@
 /** Proofs, checkpoints and policies of the transparency log, and its frames between orderers. */
+
 import { strict as assert } from 'node:assert';
+import { attempt } from '../../../base/attempt.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { equalBytes } from '../../../ledger/protobuf.ts';
-import { verifyCheckpoint } from '../../../proofs/checkpoint.ts';
+import { parseCheckpoint, verifyCheckpoint } from '../../../proofs/checkpoint.ts';
 import { decodeMessage, encodeMessage } from '../../../proofs/log/messages.ts';
 import { startOf } from '../../../proofs/log/tree-state.ts';
 import { formatProof, verifyProof } from '../../../proofs/proof.ts';
+import { encodeBatch, openBatch, parseBatch } from '../../../proofs/proof-batch.ts';
 import { formatTilePath, parseTilePath } from '../../../proofs/tiles.ts';
 import { LogGroup, whenAvailable } from '../../proofs/log-group.ts';
 import { repeated } from '../../support/fuzz-inputs.ts';
@@ -18,12 +21,16 @@ const chain = new SignedChain(4, 0, { proofs: true });
 chain.extend('first', 'second', 'third');
 const group = new LogGroup(chain);
 const parts = await whenAvailable(() => group.members[0]!.log.proveEntry({ block: 1, index: 1 }));
+const { hashes } = await whenAvailable(() =>
+  group.members[0]!.log.proveEntries([{ block: 1, index: 1 }]),
+);
 await group.close();
 const envelope = parseBlock(chain.blocks[1]!)!.data[1]!;
 const proof = formatProof(parts, envelope);
 
 const texts = [proof, parts.checkpoint, group.policy, 'entries/x001/067.p/17'];
 const frames = [
+  encodeBatch({ ...parts, hashes, items: ['unknown', { ...parts, envelope }, 'unproved'] }),
   encodeMessage({ kind: 'proof-request', height: 7, to: 9 }),
   encodeMessage({ kind: 'proven-start', start: startOf(new Uint8Array(32), 7), ...parts }),
   encodeMessage({ kind: 'cosignature', height: 7, signature: new Uint8Array(64) }),
@@ -45,6 +52,14 @@ export const target: Target = {
     const checkpoint = verifyCheckpoint(nodeCrypto, text, group.policy);
     assert(!checkpoint.ok || checkpoint.size === 4, 'no forgery is valid');
     verifyProof(nodeCrypto, proof, text);
+    const batch = attempt(() => parseBatch(input, 3));
+    const entries = batch?.items.filter((item) => typeof item !== 'string') ?? [];
+    const signed = parseCheckpoint(parts.checkpoint);
+    if (batch && attempt(() => openBatch(nodeCrypto.sha256, entries, batch.hashes, signed)))
+      assert(
+        entries.every(({ entry }) => equalBytes(entry, parts.entry)),
+        'no forgery is valid',
+      );
     const [tile, message] = [parseTilePath(text), decodeMessage(input)];
     assert(tile === undefined || formatTilePath(tile) === text, 'a tile has one path');
     assert(
