@@ -22,26 +22,29 @@ export type ClientOptions = {
   readonly retryMs?: number;
   /** The same until an orderer has responded for the first time. Default: `retryMs`. */
   readonly firstRetryMs?: number;
-  /** A bearer token, for orderers with access control. Each of `orderers` gets it. */
+  /**
+   * A token, for orderers with access control. In Node, one that begins with `vbk_` is proved as a key, unless `fetch` is a
+   * function of the application. Any other is sent to each of `orderers`.
+   */
   readonly token?: string | undefined;
-  /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
+  /** Sends the requests. In Node, `createFetch` returns one with a private CA or a client certificate. */
   readonly fetch?: Fetch | undefined;
   /** Credentials that only one orderer gets, by its URL in `orderers`. There they replace `token` and `fetch`. */
   readonly credentials?:
     | Readonly<Record<string, Pick<ClientOptions, 'token' | 'fetch'>>>
     | undefined;
-  /** The trusted block 0. With it, blocks, transactions, receipts and proofs are verified before they are returned. */
-  readonly trust?: Trust;
   /**
-   * With `trust`, called once for each restart after the trusted block, before the first answer that rests on it. The
+   * The trusted block 0, against which every answer is verified. Without it, the client takes the block 0 on which enough
+   * of `orderers` agree at its first call, and keeps to that.
+   */
+  readonly trust?: Trust;
+  /** The MSP id of the signer in calls that name none. A pass gives that of its member. Default: `ClientMSP`. */
+  readonly msp?: string | undefined;
+  /**
+   * Called once for each restart after the trusted block, before the first answer that rests on it. The
    * signers of a restart can make up all that follows, so an application should compare them with the restarts that it knows of.
    */
   readonly onRestart?: ((restart: OperatorRestart) => void) | undefined;
-  /**
-   * Some answers rest on the word of several orderers, such as which block is the `latest`. If too few confirm one, the call
-   * fails. With this option, it calls this function with the reason instead, and returns what it has.
-   */
-  readonly onDoubt?: ((why: string) => void) | undefined;
-  /** With `trust`, `oldest` is a block that enough orderers have. With this option, it is that of the first one if that is older. */
+  /** `oldest` is a block that enough orderers have. With this option, it is that of the first one if that is older. */
   readonly isFirstArchive?: boolean;
 };

@@ -54,16 +54,17 @@ export function parsePass(file: string | Uint8Array, nowMs = Date.now()) {
   const orderers = new Map(
     listed.map(({ url, identity }) => [url, { ...credentials, serverKey: publicKeyId(identity) }]),
   );
-  return { anchor, config, credentials, orderers };
+  return { anchor, config, credentials, orderers, member };
 }
 
 /** The options of a `Client` that verifies, from the content of a file of `verbatim get pass`. Throws a TypeError if that has expired. */
 export function readPass(file: string | Uint8Array): ClientOptions {
-  const { anchor, config, orderers } = parsePass(file);
+  const { anchor, config, orderers, member } = parsePass(file);
   const fetches = [...orderers].map(([url, each]) => [url, { fetch: createKeyFetch(each) }]);
   return {
     orderers: [...orderers.keys()],
     channel: config.channel,
+    msp: member,
     trust: { crypto: nodeCrypto, genesis: anchor },
     credentials: Object.fromEntries(fetches),
   };

@@ -51,8 +51,8 @@ export type {
 } from '../client/verify/chain-verifier.ts';
 export { ChainVerifier } from '../client/verify/chain-verifier.ts';
 export type { DataOptions } from '../client/write/data-submission.ts';
-export type { SubmitOptions } from '../client/write/envelope-submission.ts';
 export type { ProvenSubmission } from '../client/write/proven-submission.ts';
+export type { SubmitOptions } from '../client/write/submission.ts';
 export {
   generateSigner,
   nodeCrypto as defaultCrypto,

@@ -284,6 +284,9 @@ type TransactionStage = 'admitted' | 'decided' | 'certified';
 type BlockName = number | string | Date;
 
 /**
+ * Every result is verified, except that of `cluster`. Calls that wait at the same time share their requests, so an
+ * application needs only one client.
+ *
  * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
  * returns a valid response. The error of a submission that may be ordered nevertheless has the member
  * `outcome: 'unknown'`.
@@ -291,23 +294,27 @@ type BlockName = number | string | Date;
 declare class Client {
     #private;
     constructor(options: ClientOptions);
-    /** Submits one signed envelope (common.Envelope). With `trust`, the place of a certified one is confirmed. */
+    /** The same client, all of whose calls also end when this signal aborts. It is cheap enough to make one for each call. */
+    withSignal(signal: AbortSignal): Client;
+    /**
+     * Submits one signed envelope (common.Envelope). It is a `duplicate` if the chain shows that an earlier request has
+     * submitted it, or the same data with the same creator and nonce.
+     */
     submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
     /**
      * Submits signed envelopes in one request. The results are in the same order. Envelopes that an
-     * orderer refuses go to the next one, as with `submit`. With `trust`, an envelope is also a `duplicate` if its creator
-     * has signed the same data with the same nonce before.
+     * orderer refuses go to the next one, as with `submit`.
      */
     submitList(envelopes: readonly Uint8Array[], options?: SubmitOptions): Promise<readonly ItemJson[]>;
     /**
      * Submits data that the orderer wraps in an envelope and signs. Each orderer would create a
      * different envelope, so the data goes to one that responds, and to the next one only if it was
-     * certainly not accepted. Without an idempotency key it throws after a timeout or a lost connection,
+     * certainly not accepted. It throws after a timeout, and without an idempotency key also after a lost connection,
      * because then the data may have been accepted.
      */
     submitData(content: Uint8Array | string, options?: DataOptions): Promise<TransactionJson>;
     /**
-     * Signs and submits data, and returns its transaction once that is certified and proved. It needs `trust`. With an
+     * Signs and submits data, and returns its transaction once that is certified and proved. With an
      * `idempotencyKey`, the call can be repeated at any time: it then returns the first transaction as a `duplicate`, or
      * throws the ProblemError `idempotency-conflict` if that has other data.
      */
@@ -315,8 +322,8 @@ declare class Client {
         readonly duplicate: boolean;
     }>;
     /**
-     * The certified transaction that was submitted with this key, with its data and its proof. It needs `trust`, and throws
-     * the ProblemError `no-such-transaction` if there is none.
+     * The certified transaction that was submitted with this key, with its data and its proof. It throws the ProblemError
+     * `no-such-transaction` if there is none.
      */
     findByKey(query: KeyQuery): Promise<ProvenTransaction>;
     /** Like `findByKey`, for an ID. */
@@ -326,31 +333,27 @@ declare class Client {
      * round is a string with the submitted digits.
      */
     transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson>;
-    /**
-     * Yields the certified transactions that match, by default from the oldest to the newest. With `trust`, they are
-     * taken from verified blocks. Otherwise a faulty one can forge some, and leave some out.
-     */
+    /** Yields the certified transactions that match, by default from the oldest to the newest. */
     transactions(query?: TransactionQuery): AsyncGenerator<ListedTransactionJson, void, void>;
     envelope(id: string): Promise<Uint8Array>;
-    /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
+    /** It discloses the whole block of the transaction. `verifyReceipt` checks it offline. */
     receipt(id: string): Promise<Receipt>;
     /**
-     * The proof of a certified transaction, which discloses no other one (c2sp.org/tlog-proof). With `trust`, an
-     * invalid proof counts as a failed request. `verifyProof` checks it offline. With `envelope: false`, the proof lacks
-     * the envelope, for tools that cannot read long lines.
+     * The proof of a certified transaction, which discloses no other one (c2sp.org/tlog-proof). `verifyProof` checks it
+     * offline. With `envelope: false`, the proof lacks the envelope, for tools that cannot read long lines.
      */
     proof(id: string, options?: {
         readonly envelope?: boolean;
     }): Promise<string>;
-    /** The size and root of the transparency log, cosigned by a quorum. With `trust`, it is verified. */
+    /** The size and root of the transparency log, cosigned by a quorum. */
     checkpoint(): Promise<string>;
     /**
-     * The keys and the quorum that verify proofs and checkpoints (c2sp.org/tlog-policy). It needs `trust`, and is
+     * The keys and the quorum that verify proofs and checkpoints (c2sp.org/tlog-policy). It is
      * derived from block 0 and the config blocks. With `block`, it is the policy that was in force after that block.
      */
     policy(block?: number): Promise<string>;
     /**
-     * A verified checkpoint, as the body of `add-checkpoint` for a witness (c2sp.org/tlog-witness). It needs `trust`.
+     * A checkpoint, as the body of `add-checkpoint` for a witness (c2sp.org/tlog-witness).
      * `oldSize`: that of the last checkpoint that the witness has cosigned, or 0.
      */
     witnessRequest(oldSize: number): Promise<string>;
@@ -359,47 +362,43 @@ declare class Client {
         readonly anchor: Uint8Array;
     }>;
     /**
-     * Checks that today's chain extends an earlier result of `checkpoint`, or still has the transaction of a `proof`. It
-     * needs `trust`. The `policy` that was kept with the file shows that it is genuine, if a restore has lost its keys.
+     * Checks that today's chain extends an earlier result of `checkpoint`, or still has the transaction of a `proof`.
+     * The `policy` that was kept with the file shows that it is genuine, if a restore has lost its keys.
      */
     verifySince(checkpointOrProof: string, policy?: string): Promise<HistoryVerdict>;
-    /** The policy of this chain under which a file is valid. It needs `trust`. If there is none, the error has a `reason`. */
+    /** The policy of this chain under which a file is valid. If there is none, the error has a `reason`. */
     policyFor(checkpointOrProof: string): Promise<string>;
     /**
      * True if the chain still has the block of this `position` of a transaction. After an AbandonedBlockError, a follower
-     * undoes its transactions back to the newest one for which that holds. With `trust`, the answer is verified.
+     * undoes its transactions back to the newest one for which that holds.
      */
     isInChain(position: string): Promise<boolean>;
-    /**
-     * Proof of orderers that signed contradictory messages, from all orderers that respond. With `trust`, each
-     * item is verified. Otherwise a faulty orderer can add false ones: check each with `verbatim verify evidence`.
-     */
+    /** Proof of orderers that signed contradictory messages, from all orderers that respond. */
     evidence(): Promise<Evidence[]>;
-    /** With `none` and without `trust`, the orderer does not read the block. */
     block(name: BlockName, transactions?: StreamOptions['transactions']): Promise<BlockJson>;
     /** Header and certificate of a block. */
     header(name: BlockName): Promise<HeaderJson>;
-    /** The block as stored: common.Block. `ChainVerifier` verifies it. */
+    /** The block as stored: common.Block. */
     blockBytes(name: BlockName): Promise<Uint8Array>;
     /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
     storedBlocks(from: number): Promise<Uint8Array[]>;
     /**
      * Yields blocks in order without gaps, then new ones as they are certified. Continues at another
-     * orderer when a stream ends or stalls, and after a pause when none responds. With `trust`, it
-     * verifies each block, and for that reads the envelopes, whatever `transactions` says.
+     * orderer when a stream ends or stalls, and after a pause when none responds. To verify a block,
+     * it reads the envelopes, whatever `transactions` says.
      */
     blocks(options?: StreamOptions): AsyncGenerator<BlockJson, void, void>;
     /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
     headers(options?: Omit<StreamOptions, 'transactions'>): AsyncGenerator<HeaderEventJson, void, void>;
     /**
-     * Yields the transactions of verified blocks in order, then new ones. It needs the option `trust`. An
-     * application that stores the `position` of a transaction with its effects processes each one once.
+     * Yields the transactions of the chain in order, then new ones. An application that stores the `position` of a
+     * transaction with its effects processes each one once.
      * Throws an AbandonedBlockError if the chain no longer has the block of the position.
      */
     transactionStream(options?: TransactionStreamOptions): AsyncGenerator<VerifiedTransaction, void, void>;
-    /** What one orderer says about its chain. It is not verified, even with `trust`; `header('latest')` is. */
+    /** The two ends of the chain. */
     chain(): Promise<ChainJson>;
-    /** What one orderer says about itself and the others. It is not verified, even with `trust`. */
+    /** What the first orderer that responds says about itself and its connections. Nothing can verify that. */
     cluster(): Promise<ClusterJson>;
 }
 
@@ -422,25 +421,28 @@ type ClientOptions = {
     readonly retryMs?: number;
     /** The same until an orderer has responded for the first time. Default: `retryMs`. */
     readonly firstRetryMs?: number;
-    /** A bearer token, for orderers with access control. Each of `orderers` gets it. */
+    /**
+     * A token, for orderers with access control. In Node, one that begins with `vbk_` is proved as a key, unless `fetch` is a
+     * function of the application. Any other is sent to each of `orderers`.
+     */
     readonly token?: string | undefined;
-    /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
+    /** Sends the requests. In Node, `createFetch` returns one with a private CA or a client certificate. */
     readonly fetch?: Fetch | undefined;
     /** Credentials that only one orderer gets, by its URL in `orderers`. There they replace `token` and `fetch`. */
     readonly credentials?: Readonly<Record<string, Pick<ClientOptions, 'token' | 'fetch'>>> | undefined;
-    /** The trusted block 0. With it, blocks, transactions, receipts and proofs are verified before they are returned. */
-    readonly trust?: Trust;
     /**
-     * With `trust`, called once for each restart after the trusted block, before the first answer that rests on it. The
+     * The trusted block 0, against which every answer is verified. Without it, the client takes the block 0 on which enough
+     * of `orderers` agree at its first call, and keeps to that.
+     */
+    readonly trust?: Trust;
+    /** The MSP id of the signer in calls that name none. A pass gives that of its member. Default: `ClientMSP`. */
+    readonly msp?: string | undefined;
+    /**
+     * Called once for each restart after the trusted block, before the first answer that rests on it. The
      * signers of a restart can make up all that follows, so an application should compare them with the restarts that it knows of.
      */
     readonly onRestart?: ((restart: OperatorRestart) => void) | undefined;
-    /**
-     * Some answers rest on the word of several orderers, such as which block is the `latest`. If too few confirm one, the call
-     * fails. With this option, it calls this function with the reason instead, and returns what it has.
-     */
-    readonly onDoubt?: ((why: string) => void) | undefined;
-    /** With `trust`, `oldest` is a block that enough orderers have. With this option, it is that of the first one if that is older. */
+    /** `oldest` is a block that enough orderers have. With this option, it is that of the first one if that is older. */
     readonly isFirstArchive?: boolean;
 };
 
@@ -566,9 +568,9 @@ type OperatorRestart = {
 };
 
 type SubmitOptions = {
-    /** Default `certified`. With `trust`, `decided` waits for the certificate too, because nothing else proves a place. */
+    /** Default `certified`. `decided` waits for the certificate too, because nothing else proves a place. */
     readonly wait?: TransactionStage;
-    /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
+    /** 0 to 120, default 30. For envelopes, a timeout is not an error: `status` is the stage reached by then. */
     readonly timeoutSeconds?: number;
     readonly signal?: AbortSignal;
 };
@@ -950,6 +952,8 @@ declare class ChainVerifier {
     get lastConfigBlock(): number;
     /** `block`: common.Block, or the JSON of a block with `transactions=full`. */
     verifyBlock(block: Uint8Array | BlockJson): ChainVerdict<VerifiedBlock>;
+    /** As `verifyBlock` for common.Block, without the work of describing its transactions. */
+    verifyStored(bytes: Uint8Array): ChainVerdict<VerifiedHeader>;
     /** The header of a config block needs the member `configBlock`, as in the stream of headers. */
     verifyHeader(json: HeaderEventJson): ChainVerdict<VerifiedHeader>;
 }
@@ -1531,8 +1535,8 @@ export { ProblemError };
 export type { ChainVerdict, Trust, VerifiedBlock, VerifiedHeader, VerifiedTransaction };
 export { ChainVerifier };
 export type { DataOptions };
-export type { SubmitOptions };
 export type { ProvenSubmission };
+export type { SubmitOptions };
 export { generateSigner, nodeCrypto as defaultCrypto, signerFromPem };
 export type { Crypto, PublicKey, Signer };
 export type { FaultModel };

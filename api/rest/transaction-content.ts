@@ -3,9 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import { describeCreator } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import { empty } from '../../ledger/protobuf.ts';
 import { type EnvelopeContent, readContent } from '../formats/envelope-content.ts';
-import type { ParsedBlock } from './block-cache.ts';
 import { checkJsonData } from './json-data.ts';
 import { enumParameter } from './route-schemas.ts';
 import { base64, toBuffer } from './text.ts';
@@ -17,12 +15,8 @@ export const decodeParameter = enumParameter(
   ['base64', 'text', 'json'],
 );
 
-export const contentAt = (
-  sha256: Crypto['sha256'],
-  block: ParsedBlock,
-  index: number,
-): EnvelopeContent =>
-  readContent(block.envelopes[index] ?? empty, (creator) => describeCreator(sha256, creator));
+export const contentOf = (sha256: Crypto['sha256'], envelope: Uint8Array): EnvelopeContent =>
+  readContent(envelope, (creator) => describeCreator(sha256, creator));
 
 type DecodedData =
   /** `json`: the text of one JSON value, in one line. */

@@ -18,7 +18,7 @@ import { placeIn } from './block-head.ts';
 import type { Step } from './list-range.ts';
 import { enumParameter, parameter } from './route-schemas.ts';
 import { hex } from './text.ts';
-import { contentAt, type Decoding, decodeData, withData } from './transaction-content.ts';
+import { contentOf, type Decoding, decodeData, withData } from './transaction-content.ts';
 
 export const filterParameters = {
   creator: parameter<string>(
@@ -160,7 +160,7 @@ export class TransactionScan {
   /** `ListedTransactionJson` as text. Undefined if the transaction does not match the filter. */
   #describe(block: ParsedBlock, index: number): string | undefined {
     const { decode, hasPlace } = this.#options;
-    const { content, data } = contentAt(this.#sha256, block, index);
+    const { content, data } = contentOf(this.#sha256, block.envelopes[index]!);
     if (!matchesFilter(content, this.#options)) return undefined;
     const id = hex(computeEnvelopeId(this.#sha256, block.envelopes[index]!));
     const place = hasPlace && { block: placeIn(block.head, index) };

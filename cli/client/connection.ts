@@ -124,11 +124,7 @@ export function parseUrl(text: string): string {
 export const findDefaultGenesis = (): Uint8Array | undefined =>
   channelInUrls() === undefined ? findLocalGenesis() : undefined;
 
-function failOnDoubt(why: string): never {
-  throw new Failure('unreachable', `The result is not proved: ${why}.`);
-}
-
-/** Creates a client, which verifies if it has a block 0. It fails at once if no orderer is running, but waits for orderers that restart later. */
+/** Creates a client. It fails at once if no orderer is running, but waits for orderers that restart later. */
 export function createClient(
   urls: readonly string[],
   genesis: Uint8Array | undefined,
@@ -139,7 +135,7 @@ export function createClient(
     isFirstArchive,
     firstRetryMs: 0,
     onRestart: printRestart,
-    ...(genesis ? { trust: { crypto: nodeCrypto, genesis } } : { onDoubt: failOnDoubt }),
+    ...(genesis && { trust: { crypto: nodeCrypto, genesis } }),
   });
 }
 

@@ -2,7 +2,6 @@
  * Signs and submits the inputs of `verbatim submit`. One request is under way at a time, so the chain
  * has them in their order. The next inputs are read and signed meanwhile.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { writerNonceOf } from '../../api/formats/idempotency-keys.ts';
 import type { ItemJson, TransactionStage } from '../../api/formats/json-types.ts';
 import { Failure } from '../../base/failure.ts';
@@ -24,9 +23,6 @@ type SubmitSettings = {
 };
 
 type SignedInput = { readonly input: Input; readonly envelope: Uint8Array };
-
-/** The pause before a repeat asks again whether the transaction of an earlier run is in a block. */
-const repeatPauseMs = 200;
 
 /** Yields a result for each input, in their order. Throws a Failure if a request fails as a whole. */
 export async function* submitInputs(
@@ -59,32 +55,8 @@ export async function* submitInputs(
   }
 }
 
-/**
- * An interrupted run may have left transactions that are in no block yet. Their data cannot be compared
- * before they are, so their repeats are sent again until the timeout.
- */
-export async function submitGroup(
-  client: Client,
-  group: readonly Uint8Array[],
-  settings: SubmitSettings,
-): Promise<readonly Result[]> {
-  const deadlineMs = performance.now() + 1000 * settings.timeout;
-  const results = [...(await send(client, group, settings))];
-  if (settings.idempotencyKey === undefined) return results;
-  for (;;) {
-    const open = results.flatMap(({ problem, block }, at) =>
-      problem?.code === 'identity-conflict' && block === undefined ? [at] : [],
-    );
-    if (open.length === 0 || performance.now() >= deadlineMs) return results;
-    await sleep(repeatPauseMs);
-    const repeated = open.map((at) => group[at]!);
-    for (const [position, result] of (await send(client, repeated, settings)).entries())
-      results[open[position]!] = result;
-  }
-}
-
 /** A single envelope is submitted on its own, because its result then has the hash and the time of its block. */
-async function send(
+export async function submitGroup(
   client: Client,
   envelopes: readonly Uint8Array[],
   { wait, timeout: timeoutSeconds, lines, idempotencyKey }: SubmitSettings,

@@ -19,7 +19,7 @@ import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { WriterSigner } from '../client/envelopes.ts';
 
 export type Context = {
-  /** It has `trust`, and no `onDoubt`. */
+  /** It has `trust`. */
   readonly client: Client;
   readonly reader: Reader;
   readonly sign: WriterSigner;

@@ -13,34 +13,28 @@ import type { Decoding } from '../../api/rest/transaction-content.ts';
 import { type ScanOptions, TransactionScan } from '../../api/rest/transaction-scan.ts';
 import { isBlockNumber } from '../../client/arguments.ts';
 import { readNamedBlock } from '../../client/read/chain-ends.ts';
-import { describeBlock, describePlace } from '../../client/read/transaction-json.ts';
+import { describeBlock, type Found } from '../../client/read/transaction-json.ts';
 import { listBlocks as readBlocks } from '../../client/read/transaction-lists.ts';
-import { findTransaction, isFound } from '../../client/read/verified-reads.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { type Context, type Handler, toParsedBlock } from './handler.ts';
+import { findTransaction, isFound, placeOf } from '../../client/read/verified-reads.ts';
+import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
+import { type Handler, toParsedBlock } from './handler.ts';
 
 type Decode = { readonly decode: Decoding | undefined };
 
 const bytesResponse = (bytes: Uint8Array) => httpResponse(octetStreamType, bytes, noStore);
 const textResponse = (text: string) => httpResponse(`${textType}; charset=utf-8`, text, noStore);
 
-async function readTransaction(
-  { client, reader }: Context,
-  id: string,
-  { decode }: Decode,
-  accept: string,
-) {
-  if (accept === octetStreamType)
-    return decode
-      ? schemaProblem('decode', `requires \`Accept: ${jsonType}\``)
-      : bytesResponse(await client.envelope(id));
-  const found = await findTransaction(reader, id);
-  if (!isFound(found)) return jsonResponse(found, noStore);
-  const { block, index } = found;
-  if (decode)
-    return decodedResponse(nodeCrypto, { id }, { block: toParsedBlock(block), index }, decode);
-  return jsonResponse({ id, status: 'certified', block: describePlace(block, index) }, noStore);
+function transactionResponse(found: Found, { decode }: Decode, accept: string) {
+  const { id, envelope, place } = found;
+  if (accept === octetStreamType) return bytesResponse(envelope);
+  if (decode) return decodedResponse(fastestCrypto, { id }, found, decode);
+  return jsonResponse({ id, status: 'certified', block: place }, noStore);
 }
+
+const checkAccept = ({ decode }: Decode, accept: string) =>
+  decode && accept === octetStreamType
+    ? schemaProblem('decode', `requires \`Accept: ${jsonType}\``)
+    : undefined;
 
 /** By default, the key is one of the application's own. `identity` names another writer, and `client` a client of an orderer. */
 export const findTransactionByKey: Handler<KeyQuery & Decode> = async (
@@ -53,6 +47,8 @@ export const findTransactionByKey: Handler<KeyQuery & Decode> = async (
     return schemaProblem('identity', 'must be a public key or a certificate in PEM, URL-encoded');
   if (client !== undefined && (identity ?? mspId ?? (line || undefined)) !== undefined)
     return schemaProblem('client', 'does not apply with `identity`, `mspId` or `line`');
+  const misfit = checkAccept(query, accept);
+  if (misfit !== undefined) return misfit;
   const own = context.sign.identity;
   const writer = {
     certificate: identity ?? own.pem,
@@ -60,12 +56,18 @@ export const findTransactionByKey: Handler<KeyQuery & Decode> = async (
     line,
   };
   const signer = client === undefined ? writer : { client };
-  const { id } = await context.client.findByKey({ idempotencyKey: key, index, ...signer });
-  return readTransaction(context, id, query, accept);
+  const proven = await context.client.findByKey({ idempotencyKey: key, index, ...signer });
+  const place = await placeOf(context.reader, proven);
+  return transactionResponse({ id: proven.id, envelope: proven.envelope, place }, query, accept);
 };
 
-export const getTransaction: Handler<Decode> = ({ params, query, accept }, context) =>
-  readTransaction(context, params.id, query, accept);
+export const getTransaction: Handler<Decode> = async ({ params, query, accept }, context) => {
+  const misfit = checkAccept(query, accept);
+  if (misfit !== undefined) return misfit;
+  if (accept === octetStreamType) return bytesResponse(await context.client.envelope(params.id));
+  const found = await findTransaction(context.reader, params.id);
+  return isFound(found) ? transactionResponse(found, query, accept) : jsonResponse(found, noStore);
+};
 
 export const getReceipt: Handler = async ({ params }, { client }) =>
   jsonResponse(await client.receipt(params.id), noStore);
@@ -130,7 +132,7 @@ export const listTransactions: Handler<Range & Filter & { index?: number }> = as
   if (query.index !== undefined && !isBlockNumber(query.from ?? ''))
     return schemaProblem('index', 'requires the number of a block as `from`');
   const step = stepOf(query.order);
-  const scan = new TransactionScan(nodeCrypto.sha256, { ...query, hasPlace: true, step });
+  const scan = new TransactionScan(fastestCrypto.sha256, { ...query, hasPlace: true, step });
   async function* list() {
     for await (const proved of readBlocks(reader, { ...query, signal })) {
       const block = toParsedBlock(proved);
@@ -149,7 +151,7 @@ export const listBlockTransactions: Handler<Page & Filter & { from: number }> = 
   { reader },
 ) => {
   const block = toParsedBlock(await readNamedBlock(reader, params.block));
-  const scan = new TransactionScan(nodeCrypto.sha256, { ...query, hasPlace: false });
+  const scan = new TransactionScan(fastestCrypto.sha256, { ...query, hasPlace: false });
   async function* list() {
     for await (const { index, text } of scanBlock(scan, block, query.from))
       yield { text, start: { from: index } };

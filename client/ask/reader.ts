@@ -2,7 +2,11 @@
  * Puts the questions of one client to its orderers, of which some may lie. The scheduler decides whom to ask, and when.
  * This file says when the answers suffice, and what a failure means.
  */
+
+import { anySignal } from '../../base/signals.ts';
+import { parseBlockHeader } from '../../ledger/block.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
 import { channelBases, requireUrls } from '../arguments.ts';
 import {
   type Question,
@@ -19,16 +23,19 @@ import {
   defaultFetch,
   type FetchOptions,
   fetchBody,
+  isAccessDenied,
   isRejection,
   isTemporary,
   ProblemError,
   type ResponseContent,
+  ResponseError,
   rejectedResponse,
   totalFailure,
   UnsettledError,
 } from '../transport/request.ts';
 import { systemRuntime } from '../transport/system-runtime.ts';
-import { CurrentChain } from '../verify/current-chain.ts';
+import type { Trust } from '../verify/chain-verifier.ts';
+import { CurrentChain, type IsEarlier } from '../verify/current-chain.ts';
 import { confirmRejection, findSameProblems, rejectionsIn } from './rejections.ts';
 
 /** Its source is the URL below which an orderer serves the channel. */
@@ -41,9 +48,16 @@ export type AskOptions<T> = Partial<Omit<Question<string, T>, 'attempt' | 'judge
   readonly isEnough?: (answers: readonly T[]) => boolean;
   /** Until this is true as well, the other orderers get the time of silence to improve the result. */
   readonly isComplete?: (answers: readonly T[]) => boolean;
-  /** What the answers are about. With it, a client with `onDoubt` takes answers that are not enough. */
+  /** What the answers are about, for the error if they are not enough. */
   readonly subject?: string;
+  /**
+   * When a part of an answer has last arrived. With it, an orderer that merely holds its response open is not waited for
+   * once enough others have pruned the block.
+   */
+  readonly findArrivalMs?: () => number;
 };
+
+export type Limits = Pick<AskOptions<never>, 'signal' | 'retryMs'>;
 
 /** Requests the stored bytes instead of JSON. */
 export const asBytes = { accept: 'application/octet-stream' };
@@ -51,6 +65,8 @@ export const asBytes = { accept: 'application/octet-stream' };
 const responseBytesMax = 128 << 20;
 /** A connection that stalls for this long may be dead. The time doubles with each failure, because it may only be slow. */
 const stallMs = 10_000;
+/** A writer that may not read tries again after this time. */
+const closedMs = 10_000;
 const pausesMs = { first: 100, max: 5_000, requestedMax: 30_000 };
 
 /** Without a bound, the time would soon exceed what `setTimeout` takes, and every later attempt would end at once. */
@@ -70,6 +86,15 @@ const assess = (error: unknown, count: number) => ({
   isFault: !(isRejection(error) || error instanceof UnsettledError),
 });
 
+/** What a reader shares with those that `withSignal` makes of it. */
+type Shared = {
+  readonly root: Reader;
+  chain?: CurrentChain;
+  hasResponded: boolean;
+  /** The refusal of the orderers to let this client read, and until when it counts. */
+  closed?: { readonly error: ProblemError; readonly untilMs: number };
+};
+
 export class Reader {
   /** In the order in which the application prefers them. */
   readonly orderers: readonly string[];
@@ -80,38 +105,118 @@ export class Reader {
   readonly liarsMax: number;
   /** How many orderers it takes to include a correct one. Of two, that is both. */
   readonly witnessCount: number;
-  /** False for a client that believes any orderer. */
-  readonly isWary: boolean;
   /** How many orderers must say what no block proves, such as that the chain ends here. */
   readonly neededCount: number;
-  /** True once an orderer has responded, so that the URLs are not all wrong. */
-  hasResponded = false;
-  #chain: CurrentChain | undefined;
+  /** It ends every question of this reader. */
+  readonly signal: AbortSignal | undefined;
+  readonly #shared: Shared;
 
-  constructor(options: ClientOptions) {
-    requireUrls(options.orderers);
-    this.orderers = channelBases(options.orderers, options.channel);
+  /** With a `parent`, it shares all but its signal with that. */
+  constructor(options: ClientOptions, parent?: Reader, signal?: AbortSignal) {
+    if (parent === undefined) requireUrls(options.orderers);
+    this.orderers = parent?.orderers ?? channelBases(options.orderers, options.channel);
     this.options = options;
-    this.fetch = fetchOf(options);
-    this.scheduler = new Scheduler(systemRuntime, options.silenceMs);
-    this.liarsMax = faultModelOf('hybrid', this.orderers.length).b;
-    this.witnessCount = witnessesAmong(this.orderers.length);
-    this.isWary = (options.trust ?? options.onDoubt) !== undefined;
-    this.neededCount = this.isWary ? this.liarsMax + 1 : 1;
+    this.fetch = parent?.fetch ?? fetchOf(options);
+    this.scheduler = parent?.scheduler ?? new Scheduler(systemRuntime, options.silenceMs);
+    this.liarsMax = parent?.liarsMax ?? faultModelOf('hybrid', this.orderers.length).b;
+    this.witnessCount = parent?.witnessCount ?? witnessesAmong(this.orderers.length);
+    this.neededCount = this.liarsMax + 1;
+    this.signal = signal;
+    this.#shared = parent ? parent.#shared : { root: this, hasResponded: false };
   }
 
-  /** Undefined without `trust`. An invalid block 0 is an error of the first call that needs it. */
+  withSignal(signal: AbortSignal | undefined): Reader {
+    return signal ? new Reader(this.options, this, this.signalWith(signal)) : this;
+  }
+
+  /** Aborts with this signal, or with that of the reader. */
+  signalWith(signal: AbortSignal | undefined): AbortSignal | undefined {
+    return signal && this.signal && signal !== this.signal
+      ? anySignal(signal, this.signal)
+      : (signal ?? this.signal);
+  }
+
+  /** The reader without a signal, for work that calls share. */
+  get root(): Reader {
+    return this.#shared.root;
+  }
+
+  /** True once an orderer has responded, so that the URLs are not all wrong. */
+  get hasResponded(): boolean {
+    return this.#shared.hasResponded;
+  }
+
+  set hasResponded(value: boolean) {
+    this.#shared.hasResponded = value;
+  }
+
+  /** Without `trust`, it is undefined until `open` has succeeded. An invalid block 0 is an error of the first call. */
   get chain(): CurrentChain | undefined {
-    const { trust, onRestart } = this.options;
-    this.#chain ??= trust && new CurrentChain(trust, this.orderers, this.fetch, onRestart);
-    return this.#chain;
+    const { trust } = this.options;
+    return this.#shared.chain ?? (trust && this.#keep(trust));
   }
 
-  /** Throws without `trust`. */
+  /** Call `open` first, unless the client has `trust`. */
   get trustedChain(): CurrentChain {
-    if (this.chain === undefined)
-      throw new TypeError('this call needs the option trust, with block 0');
-    return this.chain;
+    return this.chain!;
+  }
+
+  #keep(trust: Trust): CurrentChain {
+    this.#shared.chain ??= new CurrentChain(
+      trust,
+      this.orderers,
+      this.fetch,
+      this.options.onRestart,
+    );
+    return this.#shared.chain;
+  }
+
+  /** Without `trust`, the first call takes the block 0 that enough orderers have, and all later ones are bound to it. */
+  async open(limits: Limits = {}): Promise<this> {
+    if (this.chain !== undefined) return this;
+    const { witnessCount } = this;
+    const { crypto } = platform;
+    const attempt = async (turn: OrdererTurn) => {
+      const { body } = await this.get(turn, 'blocks/0', asBytes);
+      // `trust` also takes an anchor, in which a liar could add configs.
+      if (parseBlockHeader(body)?.number === 0) return body;
+      throw new ResponseError('the response is not block 0');
+    };
+    const findCommon = (blocks: readonly Uint8Array[]) =>
+      blocks.find((one) => blocks.filter((other) => equalBytes(one, other)).length >= witnessCount);
+    const blocks = await this.ask(attempt, {
+      ...limits,
+      subject: 'which block 0 the chain has',
+      width: witnessCount,
+      isEnough: (all) => findCommon(all) !== undefined,
+    });
+    this.#keep({ crypto, genesis: findCommon(blocks)! });
+    return this;
+  }
+
+  /**
+   * As `open`, for a client that may lack the right to read, which a listed writer does not need. Then only the word of
+   * several orderers confirms a place. The result tells the blocks that were certified before this call.
+   */
+  async openForWriting(needsPlace: boolean, limits: Limits): Promise<IsEarlier> {
+    const shared = this.#shared;
+    if (systemRuntime.now() >= (shared.closed?.untilMs ?? 0)) {
+      try {
+        await this.open(limits);
+        return await this.trustedChain.markEnd(
+          this.scheduler.silenceMs,
+          this.signalWith(limits.signal),
+        );
+      } catch (error) {
+        if (!isAccessDenied(error)) throw error;
+        shared.closed = { error, untilMs: systemRuntime.now() + closedMs };
+      }
+    }
+    if (!needsPlace || this.orderers.length > 1) return () => false;
+    const { problem } = shared.closed!.error;
+    const detail = `${problem.detail} A writer that may not read needs the URLs of several orderers, which confirm each other.`;
+    delete shared.closed;
+    throw new ProblemError({ ...problem, detail });
   }
 
   /** `usualMs` applies once an orderer has responded. */
@@ -143,40 +248,47 @@ export class Reader {
   async ask<T>(attempt: Attempt<T>, options: AskOptions<T> = {}): Promise<T[]> {
     const { isEnough = ({ length }) => length > 0, isComplete = () => true, subject } = options;
     const { retryMs = () => this.findRetryMs() } = options;
-    const onDoubt = subject === undefined ? undefined : this.options.onDoubt;
     let answers: T[] = [];
     const judge = (round: Round<string, T>): number => {
       answers = [...round.answers.values()];
       this.hasResponded ||= answers.length > 0;
-      if (!isEnough(answers)) return this.#judgeRejections(round);
+      if (!isEnough(answers)) return this.#judgeRejections(round, options.findArrivalMs);
       return isComplete(answers) ? 0 : round.grace();
     };
     const round = await this.scheduler.ask({
-      ...{ sources: this.orderers, ...options, attempt, judge, assess },
-      retryMs: () => (onDoubt && answers.length > 0 ? 0 : retryMs()),
+      sources: this.orderers,
+      ...options,
+      attempt,
+      judge,
+      assess,
+      retryMs,
+      signal: this.signalWith(options.signal),
     });
     if (isEnough(answers)) return answers;
     const errors = [...round.errors.values()];
     const rejection = confirmRejection(errors, this.liarsMax + 1);
-    const isAbsent = [404, 410].includes(rejection?.problem.status ?? 0);
-    if (onDoubt && answers.length > 0 && !isAbsent) {
-      onDoubt(`too few orderers confirm ${subject}`);
-      return answers;
-    }
     if (rejection !== undefined) throw rejection;
     if (answers.length === 0) throw totalFailure('no orderer returned a valid response', errors);
     const why = rejectedResponse('unproven', `too few orderers confirm ${subject ?? 'the answer'}`);
     throw totalFailure('the answer is not proved', [why, ...errors]);
   }
 
-  #judgeRejections({ errors, grace }: Round<string, unknown>): number {
+  #judgeRejections(
+    { errors, grace }: Round<string, unknown>,
+    findArrivalMs?: () => number,
+  ): number {
+    if (errors.size === 0) return Infinity;
     const same = findSameProblems(rejectionsIn(errors.values()));
     if (same.length <= this.liarsMax) return Infinity;
     const { status } = same[0]!;
     // Another orderer may be further ahead. But a 404 is too common to wait long for that.
     if (status === 404) return grace();
     // Another orderer may keep older blocks. And one of two may be the liar of a larger network.
-    return status === 410 || same.length < this.witnessCount ? grace(responseMsMax) : 0;
+    if (status !== 410 && same.length >= this.witnessCount) return 0;
+    const endMs = grace(responseMsMax);
+    if (status !== 410 || findArrivalMs === undefined) return endMs;
+    const quietSinceMs = Math.max(endMs - responseMsMax, findArrivalMs());
+    return Math.min(endMs, quietSinceMs + 2 * this.scheduler.silenceMs);
   }
 }
 

@@ -87,6 +87,8 @@ type Wait = {
   readonly denying: Set<string>;
   /** When an orderer without a stream first had the block. */
   offeredAtMs?: number;
+  /** How many of its events are being verified. */
+  verifyingCount: number;
 };
 
 export class BlockStream<Item> {
@@ -103,10 +105,10 @@ export class BlockStream<Item> {
   #pace = { waitedMs: 0, offeredHeight: 0 };
 
   constructor(reader: Reader, request: StreamRequest<Item>, options: StreamOptions) {
-    this.#reader = reader;
+    this.#reader = reader.root;
     this.#request = request;
     this.#options = options;
-    this.#signal = anySignal(options.signal, this.#closed.signal);
+    this.#signal = anySignal(options.signal, reader.signal, this.#closed.signal);
     this.#stallMs = options.stallMs ?? 40_000;
     [this.#next, this.#last] = [request.first, request.known];
   }
@@ -122,7 +124,7 @@ export class BlockStream<Item> {
         if (answer === 'end') return;
         const { number, hash } = answer.header;
         this.#next = Number(number) + 1;
-        this.#last = typeof hash === 'string' ? { number: Number(number), hash } : undefined;
+        this.#last = { number: Number(number), hash };
         this.#watchPace(answer.feed, this.#next, systemRuntime.now() - startMs);
         yield answer.item;
       }
@@ -141,6 +143,7 @@ export class BlockStream<Item> {
       feeds: new Set(this.#feed && [this.#feed]),
       idle: new Set(),
       denying: new Set(),
+      verifyingCount: 0,
     };
     const isAbandoned = (): boolean => wait.denying.size >= reader.witnessCount;
     const isSettled = (answers: readonly Answer<Item>[], endCount: number): boolean =>
@@ -150,6 +153,8 @@ export class BlockStream<Item> {
       signal: this.#signal,
       retryMs: streamRetryMs(reader, this.#options),
       waitMs: this.#stallMs,
+      findArrivalMs: () =>
+        Math.min(this.#findArrivalMs(wait), (wait.offeredAtMs ?? Infinity) + this.#stallMs),
       isEnough: (answers) => isSettled(answers, reader.neededCount),
       isComplete: (answers) => isSettled(answers, reader.witnessCount),
     });
@@ -158,6 +163,12 @@ export class BlockStream<Item> {
     for (const feed of wait.feeds) if (feed !== this.#feed) feed.close();
     if (answer === undefined && isAbandoned()) throw new AbandonedBlockError(this.#last!.number);
     return answer ?? 'end';
+  }
+
+  /** A comment is no part of a block. */
+  #findArrivalMs({ feeds, verifyingCount }: Wait): number {
+    if (verifyingCount > 0) return systemRuntime.now();
+    return Math.max(...feeds.values().map(({ partAtMs }) => partAtMs));
   }
 
   async #attempt(turn: OrdererTurn, wait: Wait): Promise<Answer<Item>> {
@@ -180,7 +191,10 @@ export class BlockStream<Item> {
       const number = blockNumberOf(event);
       if (typeof next === 'number' ? number !== next : number > until)
         throw new ResponseError(`received block ${number} instead of ${next}`);
-      const { header, item } = await accept(event, turn, open === undefined);
+      wait.verifyingCount++;
+      const { header, item } = await accept(event, turn, open === undefined).finally(
+        () => wait.verifyingCount--,
+      );
       // A stream that continues within a block receives that block again.
       if (
         last === undefined ||

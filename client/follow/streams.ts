@@ -1,6 +1,6 @@
-/** The streams of a client: blocks, headers and transactions. With `trust`, they are built from verified blocks. */
+/** The streams of a client: blocks, headers and transactions. They are built from verified blocks. */
 import { matchesFilter } from '../../api/formats/envelope-content.ts';
-import type { BlockJson, HeaderEventJson, HeaderJson } from '../../api/formats/json-types.ts';
+import type { BlockJson, HeaderEventJson } from '../../api/formats/json-types.ts';
 import type { KnownBlock } from '../../api/formats/positions.ts';
 import { attempt } from '../../base/attempt.ts';
 import { fromBase64 } from '../../base/text.ts';
@@ -41,53 +41,31 @@ type Start = {
 /** While one orderer delivers blocks, the others are asked this often whether a restart has abandoned them. */
 const surveyIntervalMs = 10_000;
 
-const believe = async <Item>(event: object) => ({
-  header: event as HeaderJson,
-  item: event as Item,
-});
-
 export async function* streamBlocks(reader: Reader, options: StreamOptions) {
   const { transactions = 'ids' } = options;
   const start = startOf(options);
-  if (reader.chain === undefined)
-    return yield* follow(
-      reader,
-      `blocks/stream?transactions=${transactions}&`,
-      start,
-      options,
-      believe<BlockJson>,
-    );
   for await (const block of followBlocks(reader, start, options))
     yield describeBlock(block, transactions);
 }
 
 export async function* streamHeaders(reader: Reader, options: StreamOptions) {
-  const { chain } = reader;
   const verify: StreamRequest<HeaderEventJson>['accept'] = async (event, _, isNewStream) => {
     const [number, ageMsMax] = [blockNumberOf(event), isNewStream ? undefined : surveyIntervalMs];
     if (event.kind !== 'config') {
-      const header = await chain!.verifyHeader(number, event, ageMsMax);
+      const header = await reader.trustedChain.verifyHeader(number, event, ageMsMax);
       return { header, item: header };
     }
     const bytes = fromBase64(`${event.configBlock}`) ?? empty;
-    const block = await chain!.verifyBlock(number, bytes, ageMsMax);
+    const block = await reader.trustedChain.verifyBlock(number, bytes, ageMsMax);
     return { header: block.header, item: describeHeaderEvent(block) };
   };
-  yield* follow(
-    reader,
-    'headers/stream?',
-    startOf(options),
-    options,
-    chain ? verify : believe<HeaderEventJson>,
-  );
+  yield* follow(reader, 'headers/stream?', startOf(options), options, verify);
 }
 
 export async function* streamTransactions(
   reader: Reader,
   { position, from = 'oldest', creator, type, ...options }: TransactionStreamOptions,
 ): AsyncGenerator<VerifiedTransaction, void, void> {
-  if (reader.chain === undefined)
-    throw new TypeError('`transactionStream` verifies, so the client needs the option `trust`');
   const cursor =
     position === undefined || position === null ? undefined : requirePosition(position);
   const start = { from: cursor?.block ?? from, known: cursor?.known };
@@ -95,6 +73,7 @@ export async function* streamTransactions(
     const firstIndex = Number(header.number) === cursor?.block ? cursor.index : 0;
     for (const transaction of transactions.slice(firstIndex)) {
       options.signal?.throwIfAborted();
+      reader.signal?.throwIfAborted();
       if (matchesFilter(transaction, { creator, type })) yield transaction;
     }
   }
@@ -116,8 +95,8 @@ export const followBlocks = (reader: Reader, start: Start, options: StreamOption
   );
 
 /**
- * The number of `latest` is fixed at the start: after an interruption, it would be a later block. A stream that verifies
- * also fixes `oldest`, because one orderer could skip blocks by calling them pruned.
+ * The number of `latest` is fixed at the start: after an interruption, it would be a later block. So is that of
+ * `oldest`, because one orderer could skip blocks by calling them pruned.
  */
 async function* follow<Item>(
   reader: Reader,
@@ -137,12 +116,13 @@ async function* follow<Item>(
   };
   const find = async (): Promise<StreamRequest<Item>['first']> => {
     if (from === 'latest') return findLatest(reader, limits);
-    if (from === 'oldest' && reader.chain) return findOldest(reader, limits);
+    if (from === 'oldest') return findOldest(reader, limits);
     return isBlockNumber(from) ? Number(from) : from;
   };
+  await reader.open(limits);
   const first = await find();
   const until = end === 'latest' ? await findLatest(reader, limits) : Number(end);
-  let isFirst = typeof first !== 'number' && reader.chain !== undefined;
+  let isFirst = typeof first !== 'number';
   const accept: typeof read = async (event, turn, isNewStream) => {
     const accepted = await read(event, turn, isNewStream);
     if (isFirst) await requireNamed(reader, turn, accepted.header, first);

@@ -2,46 +2,54 @@
  * Finds the two ends of the chain. A certificate shows that a block exists, but nothing in a block shows that it is the
  * newest one, or that those before it are pruned. So an end counts only if more orderers speak for it than may lie.
  */
-import type { HeaderJson } from '../../api/formats/json-types.ts';
+
+import type { ChainJson, HeaderJson } from '../../api/formats/json-types.ts';
+import { toHex } from '../../base/text.ts';
 import type { BlockName } from '../arguments.ts';
-import type { AskOptions, Attempt, OrdererTurn, Reader } from '../ask/reader.ts';
+import type { Attempt, Limits, OrdererTurn, Reader } from '../ask/reader.ts';
 import { witnessedNumber } from '../light/witnesses.ts';
 import { hasProblem, parseClaim, ResponseError } from '../transport/request.ts';
 import { blockNumberOf } from './transaction-json.ts';
 import { readBlock, readHeader } from './verified-reads.ts';
 
-type Limits = Pick<AskOptions<never>, 'signal' | 'retryMs'>;
-
-/** The numbers that 2b+1 orderers name, if so many respond in time. */
-function askForNumbers(reader: Reader, name: 'oldest' | 'latest', limits: Limits) {
-  const attempt: Attempt<readonly [string, number]> = async (turn) => [
-    turn.source,
-    blockNumberOf(parseClaim(await reader.get(turn, `blocks/${name}/header`))),
-  ];
-  return reader.ask(attempt, {
-    ...limits,
-    subject: `which block is the ${name}`,
-    // Whoever names block 0 leaves nothing out.
-    isEnough: (all) =>
-      all.length >= reader.neededCount ||
-      (name === 'oldest' && all.some(([, number]) => number === 0)),
-    isComplete: ({ length }) => length >= 2 * reader.witnessCount - 1,
-  });
-}
-
 /** The first block to read. A correct orderer has pruned those before it, unless it is the first one of the archive. */
 export async function findOldest(reader: Reader, limits: Limits = {}): Promise<number> {
+  const attempt: Attempt<readonly [string, number]> = async (turn) => [
+    turn.source,
+    blockNumberOf(parseClaim(await reader.get(turn, 'blocks/oldest/header'))),
+  ];
+  const named = new Map(
+    await reader.ask(attempt, {
+      ...limits,
+      subject: 'which block is the oldest',
+      // Whoever names block 0 leaves nothing out.
+      isEnough: (all) => all.length >= reader.neededCount || all.some(([, number]) => number === 0),
+      isComplete: ({ length }) => length >= 2 * reader.witnessCount - 1,
+    }),
+  );
   const first = reader.options.isFirstArchive ? reader.orderers[0]! : '';
-  const named = new Map(await askForNumbers(reader, 'oldest', limits));
   const shared = witnessedNumber([...named.values()], reader.witnessCount - 1);
   return Math.min(shared, named.get(first) ?? shared);
 }
 
-/** The number of the newest block. Without `trust`, it is the median of what the orderers say. */
-export async function findLatest(reader: Reader, limits: Limits = {}): Promise<number> {
-  if (reader.chain) return Number((await readLatestHeader(reader, limits)).number);
-  const numbers = (await askForNumbers(reader, 'latest', limits)).map(([, number]) => number);
-  return numbers.length < 3 ? numbers[0]! : witnessedNumber(numbers, numbers.length >> 1);
+/** The number of the newest block. */
+export const findLatest = async (reader: Reader, limits: Limits = {}): Promise<number> =>
+  Number((await readLatestHeader(reader, limits)).number);
+
+/** What `GET /v1/chain` says, from the two ends. */
+export async function describeChain(reader: Reader): Promise<ChainJson> {
+  const { number, hash: tip, time, certificate } = await readLatestHeader(reader);
+  const { channel, hash } = reader.trustedChain.genesis;
+  return {
+    channel,
+    height: `${Number(number) + 1}`,
+    tip,
+    genesis: toHex(hash),
+    lastConfigBlock: certificate.lastConfig,
+    oldest: `${await findOldest(reader)}`,
+    time,
+    catchingUp: false,
+  };
 }
 
 /** The verified block of any name, which may be one of the two ends. */
@@ -75,7 +83,7 @@ export async function readLatestHeader(reader: Reader, limits: Limits = {}): Pro
       );
     const isConfirmed = confirmedHeight !== undefined && height >= confirmedHeight;
     isHybrid ||= !isConfirmed && (await chain.isHybrid());
-    if (isConfirmed || isHybrid || reader.options.onDoubt) return { header, isConfirmed };
+    if (isConfirmed || isHybrid) return { header, isConfirmed };
     throw new ResponseError('the orderer cannot rule out newer blocks', true);
   };
   const countConfirmed = (tips: readonly Tip[]) => tips.filter((tip) => tip.isConfirmed).length;

@@ -20,9 +20,9 @@ function parseEvidence({ body }: ResponseContent): Evidence[] {
   }
 }
 
-/** Returns each item once. With `trust`, those that are not valid are left out. */
+/** Returns each item once. Those that are not valid are left out. */
 export async function readEvidence(reader: Reader): Promise<Evidence[]> {
-  const { trust } = reader.options;
+  const { trust, genesis } = reader.trustedChain;
   const lists = await reader.ask(
     async (turn) => parseEvidence(await reader.get(turn, 'evidence')),
     {
@@ -33,11 +33,7 @@ export async function readEvidence(reader: Reader): Promise<Evidence[]> {
   );
   // A correct orderer has only valid items, so a flood of false ones costs one verification.
   const validPartOf = (list: Evidence[]): Evidence[] => {
-    const end = trust
-      ? list.findIndex(
-          (item) => !verifyEvidence(trust.crypto, item, reader.trustedChain.genesis.bytes).ok,
-        )
-      : -1;
+    const end = list.findIndex((item) => !verifyEvidence(trust.crypto, item, genesis.bytes).ok);
     return end < 0 ? list : list.slice(0, end);
   };
   // Short lists come first, so that a flood of items delays no others.

@@ -33,7 +33,8 @@ import { requireText, toVerdict } from '../../proofs/text-format.ts';
 import { rootOf, type VerifiedConfig } from '../light/configs.ts';
 import { rejectedResponse, totalFailure } from '../transport/request.ts';
 import type { Trust } from '../verify/chain-verifier.ts';
-import { type LogReader, throwNotLogged } from './log-reader.ts';
+import { throwNotLogged } from '../verify/log-checkpoints.ts';
+import type { LogReader } from './log-reader.ts';
 
 /**
  * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions. Only the

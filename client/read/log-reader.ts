@@ -1,32 +1,30 @@
-/** Reads the transparency log of a channel: proofs, checkpoints, and the policy that its configs give. */
-import { toBase64, toHex } from '../../base/text.ts';
-import { computeEnvelopeId } from '../../ledger/envelope.ts';
+/** Reads the transparency log of a channel: its checkpoints, its tiles, and the policy that its configs give. */
+
+import { toBase64 } from '../../base/text.ts';
 import { equalBytes, fromUtf8 } from '../../ledger/protobuf.ts';
 import { hasFormerKey, isForgeable } from '../../ledger/verify/anchor.ts';
-import {
-  addSharedSignature,
-  formatPolicy,
-  identifyLog,
-  proofsOffCause,
-} from '../../proofs/chain-policy.ts';
-import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../../proofs/checkpoint.ts';
+import { formatPolicy } from '../../proofs/chain-policy.ts';
+import type { Checkpoint } from '../../proofs/checkpoint.ts';
 import { type Consistency, checkConsistency } from '../../proofs/consistency.ts';
 import { consistencyProofOf, type Inclusion, rootOfInclusion } from '../../proofs/merkle.ts';
-import { parseProof, proofBytesMax, verifyProof } from '../../proofs/proof.ts';
 import { noteBytesMax } from '../../proofs/signed-note.ts';
-import { type Rejected, toVerdict } from '../../proofs/text-format.ts';
-import { formatTilePath, servedBytesOf, type Tile, TiledTree } from '../../proofs/tiles.ts';
+import {
+  formatTilePath,
+  rootsOfTiles,
+  servedBytesOf,
+  type Tile,
+  TiledTree,
+} from '../../proofs/tiles.ts';
 import type { OrdererTurn, Reader } from '../ask/reader.ts';
 import { rootOf, type VerifiedConfig } from '../light/configs.ts';
 import { witnessCount } from '../light/witnesses.ts';
-import {
-  createProblemError,
-  hasProblem,
-  rejectedResponse,
-  totalFailure,
-} from '../transport/request.ts';
+import { hasProblem, rejectedResponse, totalFailure } from '../transport/request.ts';
 import type { Trust } from '../verify/chain-verifier.ts';
-import { readPlace } from './verified-reads.ts';
+import {
+  type ProvedCheckpoint,
+  throwNotLogged,
+  verifyLogCheckpoint,
+} from '../verify/log-checkpoints.ts';
 
 export class LogReader {
   readonly #reader: Reader;
@@ -65,35 +63,6 @@ export class LogReader {
         `the trust anchor of block ${root.block} shuts out the keys of block ${block}: get a new proof, or use an earlier trust anchor`,
       );
     return formatPolicy(this.trust.crypto.sha256, configs) ?? throwNotLogged();
-  }
-
-  readProof(id: string): Promise<string> {
-    return this.#reader.askOne(async (turn) => {
-      const served = fromUtf8(
-        await this.#fetch(turn, `transactions/${id}/proof`, 'text/plain', proofBytesMax),
-      );
-      const { envelope, checkpoint } = parseServed(parseProof, served);
-      parseServed(parseCheckpoint, checkpoint);
-      const proof = served.slice(0, -checkpoint.length) + (await this.#complete(checkpoint));
-      const trust = this.#reader.chain?.trust;
-      if (trust === undefined) return proof;
-      if (toHex(computeEnvelopeId(trust.crypto.sha256, envelope)) !== id)
-        throw rejectedResponse('unproven', 'the proof is for another transaction');
-      const { block, index } = await this.#verify((policy) =>
-        verifyProof(trust.crypto, proof, policy),
-      );
-      if (await this.#reader.trustedChain.mayHaveAbandonedBlocks()) {
-        const place = { number: String(block), index };
-        const found = await readPlace(this.#reader, turn, id, place);
-        if (!equalBytes(envelope, found.block.envelopes[found.index]!))
-          throw rejectedResponse(
-            'unproven',
-            'the proof is of a history that a chain restart has abandoned',
-          );
-      }
-      this.#reader.trustedChain.onBlock(block);
-      return proof;
-    });
   }
 
   /** A faulty orderer can serve an outdated checkpoint, so the largest of several is taken. */
@@ -136,11 +105,11 @@ export class LogReader {
         'forged',
         'the tiles do not belong to the log checkpoint',
       );
-      const tree = new TiledTree(sha256, size, async (tile) => {
+      const roots = rootsOfTiles(sha256, async (tile) => {
         const hashes = await this.#fetchTile(turn, tile);
         return hashes.length === servedBytesOf(tile) ? hashes : Promise.reject(falseTiles);
       });
-      const inclusion = await tree.inclusion(index);
+      const inclusion = await new TiledTree(sha256, size, roots).inclusion(index);
       if (equalBytes(rootOfInclusion(sha256, inclusion)!, root)) return inclusion;
       throw falseTiles;
     });
@@ -156,7 +125,8 @@ export class LogReader {
       try {
         return await this.#fetchCheckpoint(turn, '');
       } catch (error) {
-        if (!hasProblem(error, 'catching-up') || !(await reader.chain?.isHybrid())) throw error;
+        if (!hasProblem(error, 'catching-up') || !(await reader.trustedChain.isHybrid()))
+          throw error;
         const local = await this.#fetchCheckpoint(turn, '?covers=local').catch(() => {});
         if (local === undefined || local.size < sizeMin) throw error;
         return local;
@@ -172,7 +142,7 @@ export class LogReader {
   /** After a restart, the largest may be of the abandoned history. Then enough of the others must extend it. */
   async selectLargest<Each extends Checkpoint>(checkpoints: readonly Each[]): Promise<Each> {
     const descending = checkpoints.toSorted((a, b) => b.size - a.size);
-    if (!(await this.#reader.chain?.mayHaveAbandonedBlocks())) return descending[0]!;
+    if (!(await this.#reader.trustedChain.mayHaveAbandonedBlocks())) return descending[0]!;
     for (const candidate of descending) {
       const longer = descending.filter(({ size }) => size >= candidate.size);
       const results = await Promise.allSettled(
@@ -201,23 +171,9 @@ export class LogReader {
     });
   }
 
-  /** With `trust`, the checkpoint is verified. */
-  async #fetchCheckpoint(turn: OrdererTurn, query: string) {
-    const served = fromUtf8(
-      await this.#fetch(turn, `log/checkpoint${query}`, 'text/plain', noteBytesMax),
-    );
-    const { origin, size, root } = parseServed(parseCheckpoint, served);
-    const text = await this.#complete(served);
-    const trust = this.#reader.chain?.trust;
-    if (trust) await this.#verify((policy) => verifyCheckpoint(trust.crypto, text, policy));
-    return { origin, size, root, text };
-  }
-
-  /** Other tools need the signature of the shared key. Version 0.4 has none, and a faulty orderer can leave it out. */
-  async #complete(checkpoint: string): Promise<string> {
-    const known = await this.#reader.chain?.withConfigs(async (each) => each);
-    const log = known && identifyLog(known.configs);
-    return log ? addSharedSignature(this.trust.crypto.sha256, log, checkpoint) : checkpoint;
+  async #fetchCheckpoint(turn: OrdererTurn, query: string): Promise<ProvedCheckpoint> {
+    const served = await this.#fetch(turn, `log/checkpoint${query}`, 'text/plain', noteBytesMax);
+    return verifyLogCheckpoint(this.#reader.trustedChain, fromUtf8(served));
   }
 
   /** The tile is not verified. */
@@ -226,30 +182,7 @@ export class LogReader {
     return this.#fetch(turn, path, 'application/octet-stream', servedBytesOf(tile));
   }
 
-  #verify<Valid extends { readonly ok: true }>(
-    verify: (policy: string) => Valid | Rejected,
-  ): Promise<Valid> {
-    return this.#reader.trustedChain.withConfigs(async ({ configs }) => {
-      const verdict = verify(formatPolicy(this.trust.crypto.sha256, configs) ?? throwNotLogged());
-      if (verdict.ok) return verdict;
-      // After a change of members, an orderer signs under the previous config for a moment.
-      throw rejectedResponse(verdict.reason, `verification failed: ${verdict.why}`, true);
-    });
-  }
-
   async #fetch(turn: OrdererTurn, path: string, accept: string, bytesMax: number) {
     return (await this.#reader.get(turn, path, { accept, bytesMax })).body;
   }
-}
-
-/** Turns the `Rejection` of a parser into the error for an invalid response. */
-function parseServed<Parsed>(parse: (text: string) => Parsed, text: string): Parsed {
-  const verdict = toVerdict(() => parse(text));
-  if (verdict.ok) return verdict;
-  throw rejectedResponse(verdict.reason, verdict.why);
-}
-
-/** The verified configs show this, so it is reported as if the orderers had. */
-export function throwNotLogged(): never {
-  throw createProblemError(404, 'not-logged', `There is no log, because ${proofsOffCause}.`);
 }

@@ -2,6 +2,7 @@
  * Returns transactions together with what proves them, by their ID or by their idempotency key. The nonce in a proved
  * envelope shows its key, and the signature shows its creator.
  */
+
 import {
   creatorsOf,
   defaultMspId,
@@ -15,8 +16,7 @@ import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { headerViews, parseEnvelope, serializedIdentity } from '../../ledger/envelope.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import type { Receipt } from '../../ledger/verify/receipt.ts';
-import { parseEntry } from '../../proofs/entry.ts';
-import { parseProof } from '../../proofs/proof.ts';
+import { formatProof } from '../../proofs/proof.ts';
 import { isDigest, requireCount, requireKey } from '../arguments.ts';
 import type { OrdererTurn, Reader } from '../ask/reader.ts';
 import { findAgreed } from '../ask/rejections.ts';
@@ -34,7 +34,7 @@ import {
   rejectedResponse,
   totalFailure,
 } from '../transport/request.ts';
-import { LogReader } from './log-reader.ts';
+import { formatTime, type ProvedEntry, readProof } from './proofs.ts';
 import { readReceipt } from './verified-reads.ts';
 
 export type ProvenTransaction = DecodedEnvelope & {
@@ -65,26 +65,31 @@ export type KeyQuery = {
 };
 
 export async function prove(reader: Reader, id: string): Promise<ProvenTransaction> {
-  const chain = reader.trustedChain;
-  const { envelope, block, index, timeMs, evidence } = await new LogReader(reader)
-    .readProof(id)
-    .then(
-      (proof) => {
-        const { entry, envelope } = parseProof(proof);
-        return { ...parseEntry(entry), envelope, evidence: { proof } };
-      },
-      async (error) => {
-        if (!hasProblem(error, 'not-logged')) throw error;
-        const receipt = await reader.askOne((turn) => readReceipt(reader, turn, id));
-        return {
-          ...chain.verifyReceipt(receipt),
-          envelope: fromBase64(receipt.envelope)!,
-          evidence: { receipt },
-        };
-      },
-    );
-  const time = timeMs > 0 ? new Date(timeMs).toISOString() : null;
-  return { ...decodeEnvelope(envelope), block, index, time, envelope, ...evidence };
+  try {
+    return describeProved(await readProof(reader, id));
+  } catch (error) {
+    if (!hasProblem(error, 'not-logged')) throw error;
+  }
+  const receipt = await reader.askOne((turn) => readReceipt(reader, turn, id));
+  const { block, index, timeMs } = reader.trustedChain.verifyReceipt(receipt);
+  const envelope = fromBase64(receipt.envelope)!;
+  return { ...decodeEnvelope(envelope), block, index, time: formatTime(timeMs), envelope, receipt };
+}
+
+export function describeProved(proved: ProvedEntry): ProvenTransaction {
+  const { envelope, block, index, time } = proved;
+  const { id, type, creator, data } = decodeEnvelope(envelope);
+  return {
+    id,
+    type,
+    creator,
+    data,
+    block,
+    index,
+    time,
+    envelope,
+    proof: formatProof(proved.proof, envelope),
+  };
 }
 
 export async function findByKey(reader: Reader, query: KeyQuery): Promise<ProvenTransaction> {
@@ -98,22 +103,34 @@ export async function findByKey(reader: Reader, query: KeyQuery): Promise<Proven
     return findSignedByOrderer(reader, key, index, client);
   }
   if (client !== undefined) throw new TypeError('give either `signer` or `client`');
-  if (typeof certificate !== 'string' || normalisePem(certificate) === undefined)
-    throw new TypeError('`signer.publicKeyPem` or `certificate` must be a text in PEM format');
   const nonce = writerNonceOf(sha256, key, index, requireCount('line', line ?? 0));
-  const [creator = empty, other] = creatorsOf(msp ?? defaultMspId, certificate);
-  return proveSigned(reader, nonce, creator)
-    .catch((error) =>
-      other && hasProblem(error, 'no-such-transaction')
-        ? proveSigned(reader, nonce, other)
-        : Promise.reject(error),
-    )
-    .catch((error) => {
+  // A writer of a network that has become a consortium may have signed under both.
+  const msps = new Set(
+    msp === undefined ? [reader.options.msp ?? defaultMspId, defaultMspId] : [msp],
+  );
+  let denial: ProblemError | undefined;
+  for (const creator of [...msps].flatMap((each) => readCreators(each, certificate))) {
+    try {
+      return await proveSigned(reader, nonce, creator);
+    } catch (error) {
       if (!hasProblem(error, 'no-such-transaction')) throw error;
-      // The orderer was asked for an ID, which the application has never seen.
-      const detail = `No transaction of this signer was found for the key ${JSON.stringify(key)}. ${error.message}`;
-      throw new ProblemError({ ...error.problem, detail }, error.retryAfterMs);
-    });
+      denial ??= error;
+    }
+  }
+  // The orderer was asked for an ID, which the application has never seen.
+  const detail = `No transaction of this signer was found for the key ${JSON.stringify(key)}. ${denial!.message}`;
+  throw new ProblemError({ ...denial!.problem, detail }, denial!.retryAfterMs);
+}
+
+/** An application looks up the keys of one writer again and again. */
+let lastWriter: { readonly msp: string; readonly pem: string; creators: Uint8Array[] } | undefined;
+
+function readCreators(msp: string, pem: unknown): Uint8Array[] {
+  if (lastWriter?.msp === msp && lastWriter.pem === pem) return lastWriter.creators;
+  if (typeof pem !== 'string' || normalisePem(pem) === undefined)
+    throw new TypeError('`signer.publicKeyPem` or `certificate` must be a text in PEM format');
+  lastWriter = { msp, pem, creators: creatorsOf(msp, pem) };
+  return lastWriter.creators;
 }
 
 /** The transaction that this creator has signed with this nonce. */

@@ -1,8 +1,12 @@
 /** Builds what the REST interface says about a transaction or a block, from a verified block alone. */
+
 import { readContent } from '../../api/formats/envelope-content.ts';
 import { checkJsonText } from '../../api/formats/json-text.ts';
 import type { BlockJson, ListedTransactionJson, PlaceJson } from '../../api/formats/json-types.ts';
-import { toBase64 } from '../../base/text.ts';
+import { toBase64, toHex } from '../../base/text.ts';
+import { describeCreator } from '../../ledger/creator.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { portableSha256 } from '../../ledger/portable-hashes.ts';
 import { decodeUtf8 } from '../../ledger/protobuf.ts';
 import { isBlockNumber } from '../arguments.ts';
 import { type Claimed, ResponseError, rejectedResponse } from '../transport/request.ts';
@@ -19,7 +23,10 @@ export function blockNumberOf(claim: unknown): number {
   throw new ResponseError('the response has no valid block number');
 }
 
-export const describePlace = ({ header }: ProvedBlock, index: number): PlaceJson => ({
+export const describePlace = (
+  { header }: Pick<ProvedBlock, 'header'>,
+  index: number,
+): PlaceJson => ({
   number: header.number,
   index,
   hash: header.hash,
@@ -27,22 +34,29 @@ export const describePlace = ({ header }: ProvedBlock, index: number): PlaceJson
 });
 
 /** The index that an orderer names in this place, if the block has the transaction there. Otherwise it throws. */
-export function requireIndex({ transactions }: ProvedBlock, id: unknown, place: unknown): number {
+export function requireIndex({ envelopes }: ProvedBlock, id: unknown, place: unknown): number {
   const { index }: Claimed<PlaceJson> = Object(place);
-  const found = typeof index === 'number' ? transactions[index] : undefined;
-  if (found !== undefined && found.id === id) return found.index;
+  const found = typeof index === 'number' ? envelopes[index] : undefined;
+  if (found !== undefined && toHex(computeEnvelopeId(portableSha256, found)) === id)
+    return index as number;
   throw rejectedResponse('unproven', 'the transaction is not at the place that the orderer names');
 }
 
+/** A transaction of the current chain. */
+export type Found = {
+  readonly id: string;
+  readonly envelope: Uint8Array;
+  readonly place: PlaceJson;
+};
+
 export function describeTransaction(
-  block: ProvedBlock,
-  index: number,
+  { id, envelope, place }: Found,
   form: Decoding | undefined,
 ): ListedTransactionJson {
-  const { id, creator } = block.transactions[index]!;
-  const { content, data } = readContent(block.envelopes[index]!, () => creator);
-  const place = describePlace(block, index);
-  return { id, index, ...content, block: place, ...(form && decodeData(data, form)) };
+  const { content, data } = readContent(envelope, (bytes) => ({
+    ...describeCreator(portableSha256, bytes),
+  }));
+  return { id, index: place.index, ...content, block: place, ...(form && decodeData(data, form)) };
 }
 
 /** Has the result that a correct orderer gives. */

@@ -1,16 +1,20 @@
 /**
- * Lists transactions. A client with `trust` reads the blocks of the range and filters them itself, so no orderer can forge
+ * Lists transactions. The client reads the blocks of the range and filters them itself, so no orderer can forge
  * or omit a transaction. For a filter, it skips the blocks in which enough orderers find no match.
  */
 import { matchesFilter } from '../../api/formats/envelope-content.ts';
-import type { ListedTransactionJson } from '../../api/formats/json-types.ts';
 import { type BlockName, encodeBlockName, isBlockNumber } from '../arguments.ts';
 import type { Attempt, OrdererTurn, Reader } from '../ask/reader.ts';
 import { findAgreed } from '../ask/rejections.ts';
 import { hasProblem, onProblem, parseJson, ResponseError } from '../transport/request.ts';
 import type { ProvedBlock } from '../verify/current-chain.ts';
 import { findLatest, findOldest } from './chain-ends.ts';
-import { blockNumberOf, type Decoding, describeTransaction } from './transaction-json.ts';
+import {
+  blockNumberOf,
+  type Decoding,
+  describePlace,
+  describeTransaction,
+} from './transaction-json.ts';
 import { isTime, readHeader } from './verified-reads.ts';
 
 export type TransactionQuery = {
@@ -43,21 +47,6 @@ const unsearchedBlocks = 10_000;
 
 const stepOf = ({ order }: TransactionQuery): number => (order === 'desc' ? -1 : 1);
 
-/** What one orderer after the other lists. */
-export async function* listUnverified(reader: Reader, query: TransactionQuery) {
-  let next: PageStart | undefined = {
-    from: query.from ?? (stepOf(query) > 0 ? 'oldest' : 'latest'),
-  };
-  while (next !== undefined) {
-    const start: PageStart = next;
-    const page = await reader.askOne((turn) => readPage(reader, turn, query, start), {
-      signal: query.signal,
-    });
-    yield* page.items as ListedTransactionJson[];
-    next = page.next;
-  }
-}
-
 /**
  * Takes only the position from `Link`, so that the next page can come from another orderer, and a faulty one can lead the
  * client neither to another address nor in a circle.
@@ -68,17 +57,17 @@ async function readPage(
   query: TransactionQuery,
   start: PageStart,
 ) {
-  const { until, creator, type, decode } = query;
+  const { until, creator, type } = query;
   // Earlier versions reject this parameter, and need not get its default.
   const order = query.order === 'asc' ? undefined : query.order;
-  const parameters = Object.entries({ ...start, until, order, creator, type, decode }).flatMap(
+  const parameters = Object.entries({ ...start, until, order, creator, type }).flatMap(
     ([name, value]) => (value === undefined ? [] : `${name}=${encodeBlockName(value)}`),
   );
   const { headers, body } = await reader.get(
     turn,
     `transactions?${parameters.join('&')}&limit=1000`,
   );
-  const items = parseJson<unknown[]>(body, decode);
+  const items = parseJson<unknown[]>(body);
   if (!Array.isArray(items)) throw new ResponseError('the response is not a list of transactions');
   const [, link] = /\?([^>]*)>; rel="next"/.exec(headers.get('link') ?? '') ?? [];
   if (link === undefined) return { items, next: undefined };
@@ -92,14 +81,16 @@ async function readPage(
   throw new ResponseError('the next page does not begin after this one', true);
 }
 
-export async function* listVerified(reader: Reader, query: TransactionQuery) {
+export async function* listTransactions(reader: Reader, query: TransactionQuery) {
   const { order = 'asc', decode = 'base64' } = query;
   if (!['asc', 'desc'].includes(order) || !['base64', 'text', 'json'].includes(decode))
     throw new TypeError('`order` must be asc or desc, and `decode` base64, text or json');
   for await (const block of listBlocks(reader, query)) {
     const matches = block.transactions.filter((each) => matchesFilter(each, query));
-    for (const { index } of order === 'asc' ? matches : matches.reverse())
-      yield describeTransaction(block, index, query.decode);
+    for (const { id, index } of order === 'asc' ? matches : matches.reverse()) {
+      const found = { id, envelope: block.envelopes[index]!, place: describePlace(block, index) };
+      yield describeTransaction(found, query.decode);
+    }
   }
 }
 
@@ -171,7 +162,7 @@ async function searchBlocks(reader: Reader, query: TransactionQuery, { first, la
   const step = stepOf(query);
   // The distances from the first block make both orders alike.
   const distanceOf = (number: number): number => Math.max(0, step * (number - first));
-  const range = { ...query, until: last, decode: undefined };
+  const range = { ...query, until: last };
   const attempt: Attempt<{ reach: number; matches: number[] }> = async (turn) => {
     const { items, next } = await readPage(reader, turn, range, { from: first });
     const reach = Math.min(distanceOf(next?.from ?? last), distanceOf(last));

@@ -1,14 +1,17 @@
 /**
- * The reads of a client with `trust`. An orderer's response only tells where to look, and brings the bytes to verify.
- * Each result is built from a verified block.
+ * Reads single blocks and transactions. An orderer's response only tells where to look, and brings the bytes to verify.
+ * Each result is built from a verified block, or from a proof and a verified header.
  */
-import type { HeaderJson, TransactionJson } from '../../api/formats/json-types.ts';
+
+import type { HeaderJson, PlaceJson, TransactionJson } from '../../api/formats/json-types.ts';
+import { oncePerObject } from '../../base/per-object.ts';
 import { toHex } from '../../base/text.ts';
 import { parseBlockHeader } from '../../ledger/block.ts';
 import { makeReceipt, type Receipt, rebuildBlock } from '../../ledger/verify/receipt.ts';
 import { type BlockName, encodeBlockName } from '../arguments.ts';
 import { asBytes, type OrdererTurn, type Reader } from '../ask/reader.ts';
 import { findAgreed } from '../ask/rejections.ts';
+import type { VerifiedConfig } from '../light/configs.ts';
 import {
   createProblemError,
   parseClaim,
@@ -16,12 +19,14 @@ import {
   rejectedResponse,
   UnsettledError,
 } from '../transport/request.ts';
-import type { ProvedBlock } from '../verify/current-chain.ts';
+import type { VerifiedTransaction } from '../verify/chain-verifier.ts';
+import { findProof } from './proofs.ts';
 import {
   blockNumberOf,
   type Decoding,
   describePlace,
   describeTransaction,
+  type Found,
   requireIndex,
 } from './transaction-json.ts';
 
@@ -71,27 +76,65 @@ export async function requireNamed(
     throw new ResponseError(`block ${number} is not the first one of the requested time`);
 }
 
-type Found = { readonly block: ProvedBlock; readonly index: number };
+/** The newest of the blocks whose headers `placeOf` has verified, by number. */
+const hashesOf = oncePerObject((_: VerifiedConfig) => new Map<number, Omit<PlaceJson, 'index'>>());
+const hashesMax = 10_000;
+
+/** A proof has the time of its block, but not the hash. */
+export async function placeOf(
+  reader: Reader,
+  { block, index, time }: Pick<VerifiedTransaction, 'block' | 'index' | 'time'>,
+): Promise<PlaceJson> {
+  const known = hashesOf(
+    await reader.trustedChain.withConfigs(async ({ configs }) => configs.at(-1)!),
+  );
+  const isOfProof = (header: { readonly time?: string | null }) =>
+    new Date(header.time ?? 0).getTime() === new Date(time ?? 0).getTime();
+  const kept = known.get(block);
+  if (kept !== undefined && isOfProof(kept))
+    return Object.assign({ number: kept.number, index }, kept);
+  const header = await reader.askOne(async (turn) => {
+    const header = await readHeader(reader, turn, block);
+    if (isOfProof(header)) return header;
+    throw rejectedResponse('unproven', `block ${block} is of another history than the proof`);
+  });
+  if (known.size >= hashesMax) known.delete(known.keys().next().value!);
+  known.set(block, {
+    number: header.number,
+    hash: header.hash,
+    ...(header.time && { time: header.time }),
+  });
+  return describePlace({ header }, index);
+}
 
 /** The transaction with this ID, at the place that the orderer of this turn names. */
-export async function readPlace(
+async function readPlace(
   reader: Reader,
   turn: OrdererTurn,
   id: string,
   place: unknown,
 ): Promise<Found> {
   const block = await reader.trustedChain.readBlock(turn, blockNumberOf(place));
-  return { block, index: requireIndex(block, id, place) };
+  const index = requireIndex(block, id, place);
+  // A copy, because a view would keep the whole block in memory.
+  return {
+    id,
+    envelope: new Uint8Array(block.envelopes[index]!),
+    place: describePlace(block, index),
+  };
 }
 
 /**
- * Finds a transaction in its block. Nothing proves an earlier stage, so that counts only if enough orderers report one.
+ * Finds a transaction by its proof, or else in its block. Nothing proves an earlier stage, so that counts only if enough orderers report one.
  * An orderer that is alone with such a report is asked again, because it will soon have the block, unless it lies.
  */
 export async function findTransaction(
   reader: Reader,
   id: string,
 ): Promise<Found | TransactionJson> {
+  const proved = await findProof(reader, id);
+  if (proved !== undefined)
+    return { id, envelope: proved.envelope, place: await placeOf(reader, proved) };
   /** By orderer, the place at which it says that the transaction is decided. */
   const uncertified = new Map<string, unknown>();
   const attempt = async (turn: OrdererTurn): Promise<Found | TransactionJson> => {
@@ -116,7 +159,7 @@ export async function findTransaction(
   return answers.find(isFound) ?? answers.at(-1)!;
 }
 
-export const isFound = (answer: Found | TransactionJson): answer is Found => !('id' in answer);
+export const isFound = (answer: Found | TransactionJson): answer is Found => 'envelope' in answer;
 
 export async function readTransaction(
   reader: Reader,
@@ -124,22 +167,21 @@ export async function readTransaction(
   form: Decoding | undefined,
 ): Promise<TransactionJson> {
   const found = await findTransaction(reader, id);
-  if (!isFound(found)) return found;
-  const certified = {
-    id,
-    status: 'certified',
-    block: describePlace(found.block, found.index),
-  } as const;
+  return isFound(found) ? describeFound(found, form) : found;
+}
+
+function describeFound(found: Found, form: Decoding | undefined): TransactionJson {
+  const { id, place: block } = found;
+  const certified = { id, status: 'certified', block } as const;
   if (form === undefined) return certified;
-  const { index, dataError, ...content } = describeTransaction(found.block, found.index, form);
+  const { index, dataError, ...content } = describeTransaction(found, form);
   if (dataError === undefined) return { ...certified, ...content };
   throw createProblemError(422, 'undecodable-data', dataError, { id });
 }
 
 export async function readEnvelope(reader: Reader, id: string): Promise<Uint8Array> {
   const found = await findTransaction(reader, id);
-  // A copy, because a view would keep the whole block in memory.
-  if (isFound(found)) return new Uint8Array(found.block.envelopes[found.index]!);
+  if (isFound(found)) return found.envelope;
   const detail = `Transaction ${id} is ${found.status}, not certified.`;
   throw createProblemError(404, 'no-such-transaction', detail, { id });
 }

@@ -18,5 +18,5 @@ export const platform: Platform = {
   crypto: nodeCrypto,
   fetch: createNodeFetch(),
   addToken,
-  soon: setImmediate,
+  soon: (onIdle) => void setImmediate(onIdle),
 };

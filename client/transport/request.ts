@@ -1,11 +1,9 @@
 /** Sends one request to one orderer and classifies its failures. */
 
 import type { ProblemJson } from '../../api/formats/json-types.ts';
-import { anySignal } from '../../base/signals.ts';
 import { concat, fromUtf8 } from '../../ledger/protobuf.ts';
 import type { Reason } from '../../ledger/verify/rejection.ts';
 import { aggregate } from '../light/source.ts';
-import { parseExactJson } from '../read/exact-json.ts';
 import type { Fetch, Reply } from './fetch.ts';
 import { platform } from './platform.ts';
 import { systemRuntime } from './system-runtime.ts';
@@ -217,11 +215,16 @@ export async function fetchBody(
   const onBytes = (count: number): void => {
     untilMs = Math.min(untilMs + count, systemRuntime.now() + timeoutMs);
   };
+  // `AbortSignal.any` takes ten times as long.
+  const onAbort = (): void => late.abort(signal!.reason);
+  signal?.addEventListener('abort', onAbort);
   try {
-    const response = await request(url, { ...options, signal: anySignal(signal, late.signal) });
+    signal?.throwIfAborted();
+    const response = await request(url, { ...options, signal: late.signal });
     const body = await readBody(response, bytesMax, bytesMax > smallBytesMax ? onBytes : undefined);
     return { status: response.status, headers: response.headers, body };
   } finally {
+    signal?.removeEventListener('abort', onAbort);
     cancel();
   }
 }
@@ -238,10 +241,9 @@ export function parseClaim<T>({ body }: ResponseContent): Claimed<T> {
   throw new ResponseError('the response is not a JSON object');
 }
 
-/** `decode`: the form in which the response has the data of transactions. */
-export function parseJson<T>(body: Uint8Array, decode?: string): T {
+export function parseJson<T>(body: Uint8Array): T {
   try {
-    return (decode === 'json' ? parseExactJson : JSON.parse)(fromUtf8(body)) as T;
+    return JSON.parse(fromUtf8(body)) as T;
   } catch {
     throw new ResponseError('the response is not valid JSON');
   }
@@ -304,6 +306,10 @@ export const isTemporaryProblem = (status: number, code: string | undefined): bo
 /** True if the orderer would reject the same request again. */
 export const isRejection = (error: unknown): error is ProblemError =>
   error instanceof ProblemError && isRejectionStatus(error.problem.status);
+
+/** True if the orderer does not let this client in, or not with the role that the request needs. */
+export const isAccessDenied = (error: unknown): error is ProblemError =>
+  error instanceof ProblemError && [401, 403].includes(error.problem.status);
 
 export const isRejectionStatus = (status: number): boolean =>
   status < 500 && !isOverloadStatus(status);

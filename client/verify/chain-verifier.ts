@@ -106,6 +106,15 @@ export class ChainVerifier {
     });
   }
 
+  /** As `verifyBlock` for common.Block, without the work of describing its transactions. */
+  verifyStored(bytes: Uint8Array): ChainVerdict<VerifiedHeader> {
+    return toVerdict(() => {
+      const [parsed, head] = this.#auditBlock(bytes);
+      this.#head = head;
+      return this.#describe(parsed, head);
+    });
+  }
+
   /** The header of a config block needs the member `configBlock`, as in the stream of headers. */
   verifyHeader(json: HeaderEventJson): ChainVerdict<VerifiedHeader> {
     return toVerdict(() => {
@@ -181,7 +190,7 @@ export class ChainVerifier {
   }
 }
 
-function describeTransactions(
+export function describeTransactions(
   { sha256 }: Crypto,
   { number: block, hash, time, ...restarted }: VerifiedHeader,
   envelopes: readonly Uint8Array[],

@@ -1,13 +1,19 @@
 /**
- * Verifies single blocks for a client with `trust`, under the configs that the light client has found. So a block
+ * Verifies single blocks for a client, under the configs that the light client has found. So a block
  * does not pass if a restart has abandoned it, or if it follows a restart that only a liar has.
  */
+
 import { describeHeader } from '../../api/formats/header-json.ts';
 import type { HeaderJson } from '../../api/formats/json-types.ts';
+import { oncePerObject } from '../../base/per-object.ts';
+import { anySignal } from '../../base/signals.ts';
 import { toHex } from '../../base/text.ts';
 import { parseBlock } from '../../ledger/block.ts';
+import { ByteCache } from '../../ledger/byte-cache.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
+import { toUtf8 } from '../../ledger/protobuf.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
 import type { SignedHeader } from '../../ledger/verify/block-rejection.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';
@@ -22,6 +28,7 @@ import type { Fetch } from '../transport/fetch.ts';
 import { type HttpSource, httpSource } from '../transport/http-source.ts';
 import {
   type Claimed,
+  isAccessDenied,
   isTemporary,
   ResponseError,
   rejectedResponse,
@@ -30,6 +37,7 @@ import { systemRuntime } from '../transport/system-runtime.ts';
 import {
   type ChainVerdict,
   ChainVerifier,
+  describeTransactions,
   rebuildHeader,
   type Trust,
   type VerifiedHeader,
@@ -57,8 +65,12 @@ export type ProvedBlock = {
   readonly header: HeaderJson;
   readonly bytes: Uint8Array;
   readonly envelopes: readonly Uint8Array[];
+  /** They are described at the first use. */
   readonly transactions: readonly VerifiedTransaction[];
 };
+
+/** True only for a block that was certified before some moment. */
+export type IsEarlier = (block: number) => boolean;
 
 type SourceTurn = Pick<Turn<string>, 'source' | 'signal'>;
 
@@ -67,6 +79,7 @@ export class CurrentChain {
   /** The config of block 0. */
   readonly genesis: VerifiedConfig;
   readonly light: LightClient<HttpSource>;
+  readonly #root: VerifiedConfig;
   readonly #sources: readonly HttpSource[];
   /** The blocks that are being read, by orderer and number. Many submissions are answered with one block. */
   readonly #reading = new Map<string, Promise<ProvedBlock[]>>();
@@ -83,11 +96,12 @@ export class CurrentChain {
     fetch: Fetch | undefined,
     onRestart?: ClientOptions['onRestart'],
   ) {
-    const { crypto } = trust;
+    const crypto = withKeptKeys(trust.crypto);
     const sources = bases.map((base) => httpSource(base, base, fetch));
     const { genesis, config: root } = readAnchor(crypto, trust.genesis);
-    this.trust = trust;
+    this.trust = { crypto, genesis: trust.genesis };
     this.genesis = genesis;
+    this.#root = root;
     this.#sources = sources;
     this.light = new LightClient({ crypto, root, sources, runtime: systemRuntime, onRestart });
   }
@@ -104,6 +118,33 @@ export class CurrentChain {
   /** Call it for each block that is proved to be in the chain. */
   onBlock(number: number): void {
     this.#seen = { height: Math.max(this.seenHeight, number + 1), restart: this.#lastRestart };
+  }
+
+  /** The config that was in force at the last survey, or else the trusted one. */
+  get config(): VerifiedConfig {
+    return this.#known?.configs.at(-1) ?? this.#root;
+  }
+
+  get mayHaveLog(): boolean {
+    return this.#known === undefined || this.config.settings.proofs;
+  }
+
+  /**
+   * Notes which blocks are known to exist by now. It waits up to `waitMs` for a survey, which the verification of an answer
+   * would need in any case, and throws only if the orderers refuse to let this client read.
+   */
+  async markEnd(waitMs: number, signal: AbortSignal | undefined): Promise<IsEarlier> {
+    if (this.#recent(surveyAgeMsMax) === undefined) {
+      const done = new AbortController();
+      const late = this.light.scheduler.pause(waitMs, anySignal(signal, done.signal));
+      const surveyed = this.#survey().catch((error) => {
+        if (isAccessDenied(error)) throw error;
+      });
+      await Promise.race([surveyed, late]).finally(() => done.abort());
+    }
+    const height = Math.max(this.seenHeight, this.#known?.survey.height ?? 0);
+    const restart = this.#lastRestart;
+    return (block) => block < height && restart === this.#lastRestart;
   }
 
   async readBlock(turn: SourceTurn, number: number): Promise<ProvedBlock> {
@@ -150,12 +191,23 @@ export class CurrentChain {
       const verdict = await this.#verifyIn(
         known,
         number,
-        (each) => each.verifyBlock(bytes),
+        (each) => each.verifyStored(bytes),
         isCovered,
       );
       const block = parseBlock(bytes)!;
       const header = describe(block, verdict.hash, known);
-      return { header, bytes, envelopes: block.data, transactions: verdict.transactions };
+      const { ok, ...verified } = verdict as VerifiedHeader & { ok?: true };
+      const { crypto } = this.trust;
+      let transactions: VerifiedTransaction[] | undefined;
+      return {
+        header,
+        bytes,
+        envelopes: block.data,
+        get transactions() {
+          transactions ??= describeTransactions(crypto, verified, block.data);
+          return transactions;
+        },
+      };
     }, ageMsMax);
   }
 
@@ -278,6 +330,14 @@ export class CurrentChain {
     return this.#surveying;
   }
 }
+
+/** To parse a public key takes as long as to verify a signature, and the same few keys sign nearly all. */
+const withKeptKeys = oncePerObject((crypto: Crypto): Crypto => {
+  const keys = new ByteCache({ entriesMax: 256, keyBytesMax: 4096 }, (pem) =>
+    crypto.publicKey(pem),
+  );
+  return { ...crypto, publicKey: (pem) => keys.get(typeof pem === 'string' ? toUtf8(pem) : pem) };
+});
 
 function describe(
   { header, metadata }: SignedHeader,

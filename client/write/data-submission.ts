@@ -2,14 +2,16 @@
  * Submits data that an orderer signs. Two orderers would make two transactions of it. So the data goes to the next orderer
  * only if the last one has certainly not accepted it, or has named a place that the chain disproves.
  */
+
 import { headerKeyPattern, headerKeyRule } from '../../api/formats/idempotency-keys.ts';
 import type { TransactionJson } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
-import { anySignal } from '../../base/signals.ts';
+import { oncePerObject } from '../../base/per-object.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { isDigest } from '../arguments.ts';
 import { doubledMs, type OrdererTurn, type Reader } from '../ask/reader.ts';
 import { blockNumberOf, describePlace, requireIndex } from '../read/transaction-json.ts';
+import { decodeEnvelope } from '../sign/create-envelope.ts';
 import {
   type Claimed,
   isRejection,
@@ -26,7 +28,7 @@ import {
   withUnknownOutcome,
 } from '../transport/request.ts';
 import { systemRuntime } from '../transport/system-runtime.ts';
-import type { SubmitOptions } from './envelope-submission.ts';
+import type { SubmitOptions } from './submission.ts';
 
 export type DataOptions = SubmitOptions & {
   /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
@@ -42,7 +44,21 @@ type Outcome = { readonly orderer: string } & (
 const keyCountMax = 10_000;
 const avoidanceMs = 600_000;
 
-export class DataSubmitter {
+const submitterOf = oncePerObject((reader: Reader) => new DataSubmitter(reader));
+
+/** Resolves to the result, and to the orderer that has taken the data. */
+export const submitData = (
+  reader: Reader,
+  data: Uint8Array,
+  options: DataOptions,
+): Promise<readonly [TransactionJson, string]> =>
+  submitterOf(reader.root).submit(reader, data, options);
+
+/** Later data of this client goes to other orderers. */
+export const avoidOrderer = (reader: Reader, orderer: string): void =>
+  submitterOf(reader.root).avoid(orderer);
+
+class DataSubmitter {
   readonly #reader: Reader;
   /** By idempotency key, the orderer that may be the only one to know it. Another one would order the data again. */
   readonly #keyHolders = new Map<string, string>();
@@ -66,17 +82,19 @@ export class DataSubmitter {
     scheduler.demote(orderer);
   }
 
-  /** Resolves to the result, and to the orderer that has taken the data. */
   async submit(
+    reader: Reader,
     data: Uint8Array,
     options: DataOptions,
   ): Promise<readonly [TransactionJson, string]> {
-    const reader = this.#reader;
     const { wait = 'certified', timeoutSeconds = 30, idempotencyKey: key } = options;
     if (key !== undefined && !headerKeyPattern.test(key))
       throw new TypeError(`an idempotency key has ${headerKeyRule}`);
     const { silenceMs } = reader.scheduler;
-    const stage = reader.chain && wait === 'decided' ? 'certified' : wait;
+    const stage = wait === 'admitted' || timeoutSeconds === 0 ? 'admitted' : 'certified';
+    const signal = reader.signalWith(options.signal);
+    await reader.open({ signal });
+    const isEarlier = await reader.trustedChain.markEnd(silenceMs, signal);
     const path = `transactions?sign=orderer&wait=${stage}&timeout=${timeoutSeconds}`;
     const headers = key === undefined ? {} : { 'idempotency-key': JSON.stringify(key) };
     const content = {
@@ -103,7 +121,11 @@ export class DataSubmitter {
             throw error;
           });
         const result = await this.#confirm(turn, parseClaim(response), data);
-        if (result !== undefined) return { orderer, result };
+        if (result?.status === 'admitted' && stage === 'certified')
+          throw new ResponseError('the orderer has not certified the data', true);
+        // The orderer may have the key from an earlier attempt of this same call, or lie.
+        const duplicate = key !== undefined && isEarlier(Number(result?.block?.number));
+        if (result !== undefined) return { orderer, result: { ...result, duplicate } };
         unconfirmed = undefined;
         throw rejectedResponse(
           'unproven',
@@ -126,7 +148,6 @@ export class DataSubmitter {
         ? send(turn)
         : Promise.reject(new UnsettledError('another orderer may have accepted the data'));
 
-    const signal = options.signal && anySignal(options.signal, new AbortController().signal);
     const first = key && this.#keyHolders.get(key);
     const avoided = this.#avoided.filter(({ untilMs }) => systemRuntime.now() < untilMs);
     const sources = reader.orderers.filter(
@@ -154,33 +175,30 @@ export class DataSubmitter {
     if (key !== undefined && !isInBlock) this.#keyHolders.set(key, orderer);
     if (this.#keyHolders.size > keyCountMax)
       this.#keyHolders.delete(this.#keyHolders.keys().next().value!);
-    const isSpoilt = 'error' in outcome || (!isInBlock && stage === 'certified');
-    if (isSpoilt && !signal?.aborted) this.avoid(orderer);
+    if ('error' in outcome && !signal?.aborted) this.avoid(orderer);
     if ('error' in outcome) throw outcome.error;
     return [outcome.result, orderer];
   }
 
-  /** With `trust`, the result is built from the block that the orderer names. Undefined if the chain disproves that. */
+  /** The result is built from the block that the orderer names. Undefined if the chain disproves that. */
   async #confirm(
     { source, signal }: OrdererTurn,
     claim: Claimed<TransactionJson>,
     data: Uint8Array,
-  ) {
-    const { chain } = this.#reader;
-    if (chain === undefined) return claim as TransactionJson;
-    const { id, status, duplicate, block: place } = claim;
+  ): Promise<TransactionJson | undefined> {
+    const chain = this.#reader.trustedChain;
+    const { id, status, block: place } = claim;
     if (!isDigest(id)) return undefined;
-    const flags = typeof duplicate === 'boolean' && { duplicate };
-    if (status !== 'certified') return { id, status: 'admitted', ...flags } as const;
+    if (status !== 'certified') return { id, status: 'admitted' } as const;
     const number = attempt(() => blockNumberOf(place));
     if (number === undefined) return undefined;
     const block = await this.#reader
       .askOne((turn) => chain.readBlock(turn, number), { first: source, signal })
       .catch(onProblem({ 'no-such-block': undefined }));
     const index = block && attempt(() => requireIndex(block, id, place));
-    if (index === undefined || !equalBytes(block!.transactions[index]!.data, data))
+    if (index === undefined || !equalBytes(decodeEnvelope(block!.envelopes[index]!).data, data))
       return undefined;
-    return { id, status, ...flags, block: describePlace(block!, index) } as const;
+    return { id, status, block: describePlace(block!, index) } as const;
   }
 }
 

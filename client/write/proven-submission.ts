@@ -1,11 +1,11 @@
 /** Submits data, waits for its certificate, and returns the transaction with its proof. */
-import type { TransactionJson } from '../../api/formats/json-types.ts';
+import { creatorsOf, defaultMspId } from '../../api/formats/idempotency-keys.ts';
 import { toHex } from '../../base/text.ts';
 import { headerViews, parseEnvelope } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { requireKey, toDataBytes } from '../arguments.ts';
 import { type Reader, retryPauseMs } from '../ask/reader.ts';
-import { findByKey, type ProvenTransaction, proveSigned } from '../read/prover.ts';
+import { describeProved, findByKey, type ProvenTransaction, proveSigned } from '../read/prover.ts';
 import type { AsyncSigner } from '../sign/async-signer.ts';
 import {
   createEnvelopeAsync,
@@ -19,7 +19,7 @@ import {
   withUnknownOutcome,
 } from '../transport/request.ts';
 import { systemRuntime } from '../transport/system-runtime.ts';
-import type { DataSubmitter } from './data-submission.ts';
+import { avoidOrderer, submitData } from './data-submission.ts';
 import { submitEnvelope } from './envelope-submission.ts';
 
 export type ProvenSubmission = Pick<
@@ -35,11 +35,15 @@ export type ProvenSubmission = Pick<
 
 /** What differs with the one who signs. `known`: how the application can find the transaction after an error. */
 type Steps = {
-  /** Resolves to the answer, and for data to the orderer that has given it. */
-  readonly submit: () => Promise<readonly [TransactionJson, string?]>;
+  /** `orderer`: for data, the one that has taken it. */
+  readonly submit: () => Promise<{
+    readonly proven?: ProvenTransaction;
+    readonly orderer?: string;
+  }>;
   readonly prove: () => Promise<ProvenTransaction>;
-  readonly known: { readonly id: string } | { readonly idempotencyKey: string };
-  readonly envelope?: Uint8Array;
+  /** True only if an earlier call has submitted this transaction. */
+  readonly isDuplicate: (proven: ProvenTransaction) => boolean;
+  readonly known: () => { readonly id: string } | { readonly idempotencyKey: string };
 };
 
 /** True if an orderer says that an earlier call has used the key. That envelope has another time, even with the same data. */
@@ -50,42 +54,41 @@ const isKeyUsed = (error: unknown): boolean =>
 
 export async function submitAndProve(
   reader: Reader,
-  submitter: DataSubmitter,
   submission: ProvenSubmission,
 ): Promise<ProvenTransaction & { readonly duplicate: boolean }> {
-  const { channel } = reader.trustedChain.genesis;
-  const { timeoutSeconds = 30, signal } = submission;
+  const { timeoutSeconds = 30, signer } = submission;
   const data = toDataBytes(submission.data);
-
-  const { submit, prove, known, envelope } = await prepare(reader, submitter, {
-    ...submission,
-    data,
-    channel,
-  });
+  const { signal } = reader;
+  const { submit, prove, isDuplicate, known } = await (signer === undefined
+    ? prepareData(reader, submission, data)
+    : prepareEnvelope(reader, signer, submission, data));
   const deadlineMs = systemRuntime.now() + 1000 * timeoutSeconds;
   for (let round = 1; ; await reader.scheduler.pause(retryPauseMs(round++), signal)) {
-    const [answer, orderer] = await submit().catch((error) => {
-      if (isKeyUsed(error)) return [];
-      // The rejection of a repeat says nothing about the first attempt.
-      const mayBeOrdered = hasUnknownOutcome(error) || (round > 1 && !signal?.aborted);
-      throw mayBeOrdered ? withUnknownOutcome(Object.assign(error, known)) : error;
-    });
-    const proven = await prove().catch((error) => {
-      if (hasProblem(error, 'identity-conflict')) throw error;
-      // The earlier transaction may still wait for its block, or be lost with the orderer that has admitted it.
-      if (hasProblem(error, 'no-such-transaction') && systemRuntime.now() < deadlineMs) return;
-      const message = `the transaction may be ordered, but is not proved: ${error.message}`;
-      throw withUnknownOutcome(Object.assign(new Error(message, { cause: error }), known));
-    });
+    const { proven: early, orderer } = await submit().catch(
+      (error): Awaited<ReturnType<typeof submit>> => {
+        if (isKeyUsed(error)) return {};
+        // The rejection of a repeat says nothing about the first attempt.
+        const mayBeOrdered = hasUnknownOutcome(error) || (round > 1 && !signal?.aborted);
+        throw mayBeOrdered ? withUnknownOutcome(Object.assign(error, known())) : error;
+      },
+    );
+    const proven =
+      early ??
+      (await prove().catch((error) => {
+        if (hasProblem(error, 'identity-conflict')) throw error;
+        // The earlier transaction may still wait for its block, or be lost with the orderer that has admitted it.
+        if (hasProblem(error, 'no-such-transaction') && systemRuntime.now() < deadlineMs) return;
+        signal?.throwIfAborted();
+        const message = `the transaction may be ordered, but is not proved: ${error.message}`;
+        throw withUnknownOutcome(Object.assign(new Error(message, { cause: error }), known()));
+      }));
     if (proven === undefined) {
       // An orderer that has named an older transaction with the same data must not get the next attempt.
-      if (orderer !== undefined) submitter.avoid(orderer);
+      if (orderer !== undefined) avoidOrderer(reader, orderer);
       continue;
     }
-    const duplicate = envelope
-      ? !equalBytes(proven.envelope, envelope)
-      : answer?.id !== proven.id || answer.duplicate === true;
-    if (equalBytes(proven.data, data)) return { ...proven, duplicate };
+    if (equalBytes(proven.data, data))
+      return Object.assign(proven, { duplicate: isDuplicate(proven) });
     const detail = `Transaction ${proven.id} was submitted with this key, and has other data.`;
     const conflict = createProblemError(409, 'idempotency-conflict', detail, { id: proven.id });
     // Each orderer signs its own envelope, so the data that has lost a race for the key may be ordered, too.
@@ -93,35 +96,61 @@ export async function submitAndProve(
   }
 }
 
-async function prepare(
+async function prepareData(
   reader: Reader,
-  submitter: DataSubmitter,
-  {
-    signer,
-    ...submission
-  }: ProvenSubmission & { readonly data: Uint8Array; readonly channel: string },
+  { msp, certificate, idempotencyKey: key, timeoutSeconds = 30 }: ProvenSubmission,
+  data: Uint8Array,
 ): Promise<Steps> {
-  const { data, timeoutSeconds = 30, signal } = submission;
-  const waiting = { timeoutSeconds, ...(signal && { signal }) };
-  if (signer === undefined) {
-    if (submission.msp !== undefined || submission.certificate !== undefined)
-      throw new TypeError('`msp` and `certificate` need a `signer`');
-    // Without a key, a faulty orderer could drop the data, and prove an older transaction that has the same.
-    const idempotencyKey = requireKey(
-      submission.idempotencyKey ?? toHex(crypto.getRandomValues(new Uint8Array(16))),
-    );
-    return {
-      submit: () => submitter.submit(data, { ...waiting, idempotencyKey }),
-      prove: () => findByKey(reader, { idempotencyKey }),
-      known: { idempotencyKey },
-    };
-  }
-  const envelope = await createEnvelopeAsync({ ...submission, signer });
-  const { nonce, creator } = headerViews(parseEnvelope(envelope)!.payload)!;
+  if (msp !== undefined || certificate !== undefined)
+    throw new TypeError('`msp` and `certificate` need a `signer`');
+  // Without a key, a faulty orderer could drop the data, and prove an older transaction that has the same.
+  const idempotencyKey = requireKey(key ?? toHex(crypto.getRandomValues(new Uint8Array(16))));
+  const isEarlier = await reader.trustedChain.markEnd(reader.scheduler.silenceMs, reader.signal);
   return {
-    envelope,
-    submit: async () => [await submitEnvelope(reader, envelope, waiting)],
-    prove: () => proveSigned(reader, nonce, creator),
-    known: { id: decodeEnvelope(envelope).id },
+    submit: async () => ({
+      orderer: (await submitData(reader, data, { timeoutSeconds, idempotencyKey }))[1],
+    }),
+    prove: () => findByKey(reader, { idempotencyKey }),
+    isDuplicate: ({ block }) => isEarlier(block),
+    known: () => ({ idempotencyKey }),
   };
+}
+
+async function prepareEnvelope(
+  reader: Reader,
+  signer: AsyncSigner,
+  submission: ProvenSubmission,
+  data: Uint8Array,
+): Promise<Steps> {
+  const { timeoutSeconds = 30, msp = chooseMsp(reader, signer) } = submission;
+  const { channel } = reader.trustedChain.genesis;
+  const envelope = await createEnvelopeAsync({ ...submission, signer, channel, msp, data });
+  let isRepeat: boolean | undefined;
+  return {
+    async submit() {
+      const isFirst = isRepeat === undefined;
+      isRepeat ??= false;
+      const options = { timeoutSeconds, needsProofs: true };
+      const { answer, proved } = await submitEnvelope(reader, envelope, options);
+      // A later round would take the first one for an earlier call.
+      if (isFirst) isRepeat = answer.duplicate === true;
+      return proved ? { proven: describeProved(proved) } : {};
+    },
+    prove() {
+      const { nonce, creator } = headerViews(parseEnvelope(envelope)!.payload)!;
+      return proveSigned(reader, nonce, creator);
+    },
+    isDuplicate: (proven) => isRepeat || !equalBytes(proven.envelope, envelope),
+    known: () => ({ id: decodeEnvelope(envelope).id }),
+  };
+}
+
+/** That of the client, unless the channel lists the key under the default, as one that has become a consortium does. */
+function chooseMsp(reader: Reader, { publicKeyPem }: AsyncSigner): string {
+  const { msp = defaultMspId } = reader.options;
+  if (msp === defaultMspId) return msp;
+  const isListed = creatorsOf(defaultMspId, publicKeyPem).some((creator) =>
+    reader.trustedChain.config.writers.some((writer) => equalBytes(writer, creator)),
+  );
+  return isListed ? defaultMspId : msp;
 }

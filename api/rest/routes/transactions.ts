@@ -14,7 +14,7 @@ import {
   writerNonceOf,
 } from '../../formats/idempotency-keys.ts';
 import { digest, text, type ValuesOf } from '../../formats/json-schema.ts';
-import type { TransactionJson } from '../../formats/json-types.ts';
+import type { PlaceJson, TransactionJson } from '../../formats/json-types.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import {
@@ -32,7 +32,7 @@ import type { App } from '../context.ts';
 import { integerParameter, named, parameter, query, returns } from '../route-schemas.ts';
 import { hex } from '../text.ts';
 import {
-  contentAt,
+  contentOf,
   type Decoding,
   decodeData,
   decodeParameter,
@@ -175,9 +175,9 @@ async function readTransaction(
   const isCertified = status.status === 'certified';
   if (decode !== undefined && isCertified) {
     const transaction = await findCertified(channel, id);
-    return isProblem(transaction)
-      ? transaction
-      : decodedResponse(crypto, names, transaction, decode);
+    if (isProblem(transaction)) return transaction;
+    const { envelope, block, index } = transaction;
+    return decodedResponse(crypto, names, { envelope, place: placeIn(block.head, index) }, decode);
   }
   const { place } = status;
   const block =
@@ -189,17 +189,17 @@ async function readTransaction(
 export function decodedResponse(
   { sha256 }: Crypto,
   names: Names,
-  { block, index }: Pick<CertifiedTransaction, 'block' | 'index'>,
+  { envelope, place }: { readonly envelope: Uint8Array; readonly place: PlaceJson },
   decode: Decoding,
 ): HttpResponse | Problem {
-  const { content, data } = contentAt(sha256, block, index);
+  const { content, data } = contentOf(sha256, envelope);
   const decoded = decodeData(data, decode);
   if (decoded.kind === 'undecodable')
     return problem('undecodable-data', decoded.why, { id: names.id });
   const body: TransactionJson = {
     ...names,
     status: 'certified',
-    block: placeIn(block.head, index),
+    block: place,
     ...content,
   };
   return httpResponse(jsonType, withData(body, decoded.json), noCache);

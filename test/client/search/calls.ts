@@ -1,12 +1,14 @@
 /**
  * Each call of the library, and what its result must be. A call asserts its result, and lets errors of the client pass.
- * `chain` and `cluster` are left out, because they say of themselves that they are one orderer's word.
+ * `cluster` is left out, because it says of itself that it is one orderer's word.
  */
+
 import assert from 'node:assert/strict';
 import { matchesFilter } from '../../../api/formats/envelope-content.ts';
 import type { ItemJson } from '../../../api/formats/json-types.ts';
 import { toBase64 } from '../../../base/text.ts';
-import type { Client } from '../../../client/client.ts';
+import { type Client, readerOf } from '../../../client/client.ts';
+import { findEnvelopes } from '../../../client/read/find-envelopes.ts';
 import { createEnvelope } from '../../../client/sign/create-envelope.ts';
 import { hasUnknownOutcome, ProblemError } from '../../../client/transport/request.ts';
 import { parseBlock } from '../../../ledger/block.ts';
@@ -20,8 +22,12 @@ import { ModelChain, type ModelTransaction } from './model-chain.ts';
 import { findByKey, forbiddenData } from './model-orderer.ts';
 import { type World, writers } from './world.ts';
 
-/** `keyless`: the client of a command that knows no block 0. */
-export type Context = { readonly world: World; readonly client: Client; readonly keyless: Client };
+/** `writeOnly`: a client that knows no block 0, and that the correct orderers do not let read. */
+export type Context = {
+  readonly world: World;
+  readonly client: Client;
+  readonly writeOnly: Client;
+};
 type Call = (context: Context) => Promise<void>;
 
 /** Each orderer may have other valid signatures. */
@@ -107,6 +113,9 @@ function pickRange(world: World) {
 const numbersFrom = (first: number, last: number) =>
   Array.from({ length: last + 1 - first }, (_, row) => first + row);
 
+/** The envelopes whose IDs no earlier request has had. */
+const firstWrites = new WeakSet<Uint8Array>();
+
 /** New envelopes, and those that are rejected, repeated, signed again, or in conflict. */
 function pickEnvelope(world: World): Uint8Array {
   const { random } = world;
@@ -122,6 +131,7 @@ function pickEnvelope(world: World): Uint8Array {
     'conflict',
   ]);
   const envelope = writers[0].envelope(kind === 'forbidden' ? forbiddenData : data, { nonce });
+  if (kind === 'new') firstWrites.add(envelope);
   if (kind === 'new' || kind === 'forbidden') return envelope;
   world.order([
     kind === 'repeated'
@@ -153,6 +163,7 @@ function assertItem(
     ),
     [],
   );
+  assert(!(duplicate && firstWrites.has(envelope)), 'it calls a first write a duplicate');
   if (status === 200) assert(isSameData, 'it calls a transaction certified that the chain lacks');
   else if (status === 202)
     assert(world.admitted.has(id) || isSameData, 'no correct orderer has admitted it');
@@ -250,14 +261,14 @@ const absentId = ({ abandoned }: World): string =>
 export const calls: Readonly<Record<string, Call>> = {
   submit: submitWith(({ client }) => client),
   submitList: submitListWith(({ client }) => client),
-  'submit without block 0': submitWith(({ keyless }) => keyless),
-  'submitList without block 0': submitListWith(({ keyless }) => keyless),
+  'submit without the right to read': submitWith(({ writeOnly }) => writeOnly),
+  'submitList without the right to read': submitListWith(({ writeOnly }) => writeOnly),
   submitData: (context) =>
     tryBareData(context, async (data) => {
       const { world, client } = context;
       const options = world.random.chance(0.5) ? { idempotencyKey: data } : {};
       const { duplicate, ...result } = await client.submitData(data, options);
-      if (result.status === 'admitted') throw new AggregateError([], 'it is not certified');
+      assert.equal(duplicate, false);
       const found = world.chain.find(result.id);
       assert.equal(found && textOf(found.bytes), data);
       assertSame(result, { id: found!.id, status: 'certified', block: found!.block });
@@ -265,10 +276,9 @@ export const calls: Readonly<Record<string, Call>> = {
   'submitAndProve without a signer': (context) =>
     tryBareData(context, async (data) => {
       const { world, client } = context;
-      assertProven(
-        await client.submitAndProve({ data, idempotencyKey: data }),
-        findByKey(world.chain, data),
-      );
+      const result = await client.submitAndProve({ data, idempotencyKey: data });
+      assertProven(result, findByKey(world.chain, data));
+      assert.equal(result.duplicate, false);
     }),
   async submitAndProve({ world, client }) {
     const order = { signer: writers[0].signer, idempotencyKey: uniqueText(world), data: 'paid' };
@@ -300,6 +310,39 @@ export const calls: Readonly<Record<string, Call>> = {
       ...content,
       status: 'certified',
       data: toBase64(bytes),
+    });
+  },
+  'submit, several at once': (context) => atOnce(context, ['submit']),
+  'several calls at once': (context) =>
+    atOnce(context, [
+      'submitAndProve',
+      'findByKey',
+      'prove',
+      'transaction',
+      'an absent transaction',
+    ]),
+  async findEnvelopes({ world, client }) {
+    const found = [pickTransaction(world), pickTransaction(world)];
+    const ids = [absentId(world), ...found.map(({ id }) => id)];
+    const envelopes = await findEnvelopes(await readerOf(client).open(), ids);
+    const truth = [undefined, ...found.map(({ envelope }) => toBase64(envelope))];
+    // An orderer that is cut off may lack a transaction.
+    for (const [row, envelope] of envelopes.entries())
+      if (envelope !== undefined || world.condition !== 'cut off')
+        assert.equal(envelope && toBase64(envelope), truth[row]);
+  },
+  async chain({ world, client }) {
+    const { blocks, configs } = world.chain;
+    const { oldest, ...chain } = await client.chain();
+    requireAmong(oldest, oldestNumbers(world));
+    assert.deepEqual(chain, {
+      channel: 'main',
+      height: `${blocks.length}`,
+      tip: blocks.at(-1)!.json.hash,
+      genesis: blocks[0]!.json.hash,
+      lastConfigBlock: `${configs.at(-1)!.block}`,
+      time: blocks.at(-1)!.json.time,
+      catchingUp: false,
     });
   },
   async 'an absent transaction'({ world, client }) {
@@ -462,6 +505,17 @@ export const calls: Readonly<Record<string, Call>> = {
       );
   },
 };
+
+/** Such calls share their requests. An error of the client must not hide a false result of another call. */
+async function atOnce(context: Context, names: readonly string[]): Promise<void> {
+  const { random } = context.world;
+  const results = await Promise.allSettled(
+    Array.from({ length: 2 + random.below(5) }, () => calls[random.pick(names)]!(context)),
+  );
+  const errors = results.flatMap((each) => (each.status === 'rejected' ? each.reason : []));
+  if (errors.length > 0)
+    throw errors.find((error) => error instanceof assert.AssertionError) ?? errors[0];
+}
 
 function nonceAndCreatorOf(envelope: Uint8Array) {
   const { nonce, creator } = parseHeaders(parseEnvelope(envelope)!.payload)!;

@@ -133,6 +133,14 @@ export class Liar {
         ? { status: 200, json: items }
         : problem(status, code, { id: Object(reply.json).id });
     }
+    // Whatever the chain has, it says that there is nothing to send yet.
+    if (request.path.endsWith('/stream') && draw('a stream that is held open', 0.4)) {
+      const pace = random.pick([{ filler: ':\n\n' }, { filler: ':' }, { eventGapMs: 1e9 }]);
+      return [
+        { status: 200, events: comments() },
+        { delayMs: 0, ...pace },
+      ];
+    }
     while (draw('a false member', 0.45)) reply = falsify(reply, view, random);
     const pace: Pace = draw('slow', 0.25)
       ? random.pick([
@@ -146,6 +154,10 @@ export class Liar {
       : { delayMs: 0 };
     return [reply, pace];
   }
+}
+
+async function* comments(): AsyncGenerator<StreamEvent> {
+  for (;;) yield { event: 'comment' };
 }
 
 function falsify(reply: Reply, view: View, random: SeededRandom): Reply {

@@ -1,4 +1,5 @@
 /** What an orderer can read from a list of blocks, in the forms of the REST interface. It shares no code with the client. */
+
 import { readContent } from '../../../api/formats/envelope-content.ts';
 import { describeHeader } from '../../../api/formats/header-json.ts';
 import { toBase64, toHex } from '../../../base/text.ts';
@@ -7,14 +8,15 @@ import { parseCertificate } from '../../../ledger/certificate.ts';
 import { channelConfig } from '../../../ledger/config/config.ts';
 import { describeCreator } from '../../../ledger/creator.ts';
 import { nodeCrypto as crypto } from '../../../ledger/crypto/node.ts';
-import { concat } from '../../../ledger/protobuf.ts';
+import { concat, empty } from '../../../ledger/protobuf.ts';
 import { makeReceipt } from '../../../ledger/verify/receipt.ts';
 import { addSharedSignature, consenterKey, identifyLog } from '../../../proofs/chain-policy.ts';
 import { cosignedBytes, encodeCosignature, formatCheckpoint } from '../../../proofs/checkpoint.ts';
 import { encodeEntry } from '../../../proofs/entry.ts';
 import { formatProof } from '../../../proofs/proof.ts';
+import { encodeBatch, type ProofBatch } from '../../../proofs/proof-batch.ts';
 import { formatNote } from '../../../proofs/signed-note.ts';
-import { bundleEntries, hashEntries, TiledTree } from '../../../proofs/tiles.ts';
+import { bundleEntries, hashEntries, rootsOfTiles, TiledTree } from '../../../proofs/tiles.ts';
 import { transactionIdOf } from '../../support/fake-port.ts';
 import { members } from '../../support/model-chain.ts';
 
@@ -109,7 +111,11 @@ export class ModelChain {
   }
 
   #tree(size: number): TiledTree {
-    return new TiledTree(crypto.sha256, size, async ({ width }) => this.tile(width));
+    return new TiledTree(
+      crypto.sha256,
+      size,
+      rootsOfTiles(crypto.sha256, async ({ width }) => this.tile(width)),
+    );
   }
 
   async checkpoint(): Promise<string> {
@@ -129,6 +135,20 @@ export class ModelChain {
     const checkpoint = addSharedSignature(crypto.sha256, log, formatNote({ text, signatures }));
     checkpoints.set(this.blocks.at(-1)!, checkpoint);
     return checkpoint;
+  }
+
+  /** Undefined stands for an ID that the orderer does not know. */
+  async proofBatch(found: readonly (ModelTransaction | undefined)[], hasEnvelopes: boolean) {
+    const [entries, ids] = [this.#entries, this.transactions.map(({ id }) => id)];
+    const items = found.map((each): ProofBatch['items'][number] => {
+      if (each === undefined) return 'unknown';
+      const index = ids.indexOf(each.id) - 1;
+      const envelope = hasEnvelopes ? each.envelope : empty;
+      return index < 0 ? 'unproved' : { index, entry: entries[index]!, envelope };
+    });
+    const indexes = items.flatMap((item) => (typeof item === 'string' ? [] : item.index));
+    const hashes = await this.#tree(entries.length).siblingHashes(indexes);
+    return encodeBatch({ checkpoint: await this.checkpoint(), hashes, items });
   }
 
   async proof({ id, envelope }: ModelTransaction): Promise<string> {

@@ -44,6 +44,8 @@ export type View = {
   readonly oldest: number;
   /** True if it cannot rule out newer blocks, and orders nothing. */
   readonly isCutOff: boolean;
+  /** True if the client with the token `writer` may only submit. */
+  readonly refusesReads: boolean;
   chain(): ModelChain;
   order(envelopes: readonly Uint8Array[]): void;
 };
@@ -83,6 +85,8 @@ export async function answer(view: View, request: ModelRequest): Promise<Reply> 
   const { path, query, headers, sleep } = request;
   const [route, name = '', part] = path.split('/').map(decodeURIComponent);
   if (request.body !== undefined) return submit(view, request);
+  if (view.refusesReads && headers['authorization'] === 'Bearer writer')
+    return problem(403, 'not-a-reader');
   for (let seconds = 0; view.chain().blocks.length < Number(query['minHeight'] ?? 0); seconds++) {
     if (seconds === Number(query['timeout'])) return deny(view, 'no-such-block');
     await sleep(1_000);
@@ -116,6 +120,11 @@ export async function answer(view: View, request: ModelRequest): Promise<Reply> 
     return width < chain.transactions.length
       ? { status: 200, bytes: chain.tile(width, part === 'entries') }
       : deny(view, 'no-such-tile');
+  }
+  if (route === 'proofs') {
+    const found = query['ids']!.split(',').map((id) => chain.find(id));
+    const kept = found.map((each) => (each && each.number >= view.oldest ? each : undefined));
+    return { status: 200, bytes: await chain.proofBatch(kept, query['envelope'] !== 'false') };
   }
   if (path === 'transactions') return list(view, request);
   if (route === 'transactions') {
@@ -214,8 +223,12 @@ async function submit(view: View, { query, headers, body, sleep }: ModelRequest)
       ? splitList(body!)!
       : [body!];
   const known = envelopes.map((envelope) => view.chain().find(transactionIdOf(envelope)));
+  const ids = envelopes.map(transactionIdOf);
   view.order(
-    envelopes.filter((envelope, row) => known[row] === undefined && !isForbidden(envelope)),
+    envelopes.filter(
+      (envelope, row) =>
+        known[row] === undefined && ids.indexOf(ids[row]!) === row && !isForbidden(envelope),
+    ),
   );
   const isAdmitting = query['wait'] === 'admitted';
   if (view.isCutOff && !isAdmitting) await sleep(1000 * Number(query['timeout']));
@@ -243,11 +256,12 @@ async function submit(view: View, { query, headers, body, sleep }: ModelRequest)
       ...(block && { block }),
     };
   });
-  if (isList)
-    return {
-      status: items.some(({ status }) => status === 202) && !isAdmitting ? 202 : 200,
-      json: items,
-    };
+  if (!isAdmitting && items.some(({ status }) => status === 202))
+    return problem(503, 'catching-up', {
+      outcome: 'unknown',
+      ...(!isList && { id: items[0]!.id }),
+    });
+  if (isList) return ok(items);
   const { index, status, ...members } = items[0]!;
   if (!('problem' in members))
     return { status, json: { ...members, status: status === 200 ? 'certified' : 'admitted' } };

@@ -1,4 +1,4 @@
-/** One schedule of the search: a client with `trust` makes a few calls in a world with liars. */
+/** One schedule of the search: a client makes a few calls in a world with liars. */
 import { AssertionError } from 'node:assert';
 import { Client } from '../../../client/client.ts';
 import { hasUnknownOutcome, ProblemError } from '../../../client/transport/request.ts';
@@ -19,12 +19,9 @@ export async function runSchedule(seed: bigint): Promise<string | undefined> {
   const world = new World(seed);
   const { random, time, condition } = world;
   const options = { orderers: world.urls, fetch: world.fetch };
-  const client = new Client({ ...options, trust: { crypto, genesis: world.twin.genesis } });
-  // A command may return what it has, if it says so.
-  const onDoubt = (why: string): never => {
-    throw new AggregateError([], why);
-  };
-  const context = { world, client, keyless: new Client({ ...options, onDoubt }) };
+  const trust = { crypto, genesis: world.twin.genesis };
+  const client = new Client(random.chance(0.7) ? { ...options, trust } : options);
+  const context = { world, client, writeOnly: new Client({ ...options, token: 'writer' }) };
   try {
     for (let count = 0; count < callsPerSchedule; count++) {
       const [name, call] = random.pick(Object.entries(calls));
@@ -67,8 +64,8 @@ function judge(
   const hasFailedInOutage = isOut && (world.condition === 'lasting outage' || tookMs < 10_000);
   if (error !== undefined && !hasFailedInOutage)
     return `it fails although enough orderers answer: ${error.message}`;
-  // The only copy of a pruned block may be on its way, and a liar may hold bare data until its timeout.
-  const mayWait = world.condition === 'lasting outage' || /pruned|Data|without a signer/.test(name);
+  // A liar may hold bare data until its timeout.
+  const mayWait = world.condition === 'lasting outage' || /Data|without a signer/.test(name);
   const msMax = /^submit(List)?\b/.test(name) ? promptSubmissionMs : promptMs;
   return tookMs > msMax && !mayWait ? `it takes ${Math.round(tookMs / 1000)} s` : undefined;
 }

@@ -13,6 +13,7 @@ export class VirtualTime {
 
   constructor(random: SeededRandom) {
     Object.assign(systemRuntime, {
+      soon: (onIdle: () => void) => systemRuntime.after(0, onIdle),
       now: () => this.nowMs,
       nonce: () => toHex(random.bytes(32)),
       after: (ms: number, onTime: () => void) => {

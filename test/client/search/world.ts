@@ -92,6 +92,7 @@ export class World {
         id,
         oldest,
         isCutOff,
+        refusesReads: true,
         order,
         chain: () => (isCutOff ? oldChain : this.chain),
       });
@@ -103,6 +104,7 @@ export class World {
         id,
         oldest: this.oldest,
         isCutOff: false,
+        refusesReads: false,
         chain: () => this.chain,
         order: this.order.bind(this),
       };
