@@ -142,10 +142,11 @@ const addCommand = (kind: AccessKind) =>
     )
     .addOption(
       new Option(
-        '--key-token',
-        'commands and gateways do not send this token, and prove its key instead',
+        '--text-token',
+        'for programs behind an HTTP proxy: they send this token as text, so a lying orderer can use it at the others',
       ).conflicts('commonName'),
     )
+    .addOption(new Option('--key-token').conflicts(['commonName', 'textToken']).hideHelp())
     .option('--requests-per-second <n>', 'its own rate limit; 0 for none', integerParser(0, 1e9))
     .option('--replace', 'replace a client of this name; its previous token no longer works')
     .addOption(sshOption(kind))
@@ -154,7 +155,9 @@ const addCommand = (kind: AccessKind) =>
       changeRepeatably(kind, flags, `add ${name}`, async (wasInterrupted, begin) => {
         const { role, commonName, requestsPerSecond, replace } = flags;
         const token =
-          name === anyoneName || commonName !== undefined ? undefined : createToken(flags.keyToken);
+          name === anyoneName || commonName !== undefined
+            ? undefined
+            : createToken({ isText: flags.textToken === true });
         await changeClients(kind, flags, async (entries) => {
           // An interrupted command has not printed the token of its entry.
           if (entries.has(name) && !replace && !wasInterrupted)

@@ -241,8 +241,8 @@ const access = accessCommands({
   findUrls: () => restUrlsOf(openFabricNetwork()),
   async setAccess(network, access) {
     if (access === 'clients') {
-      const isKeyToken = (await findRefusalOfKeys(restUrlsOf(network))) === undefined;
-      await createOwnClients(network.home, { hasOrderersToken: false, isKeyToken });
+      const isText = (await findRefusalOfKeys(restUrlsOf(network))) !== undefined;
+      await createOwnClients(network.home, { hasOrderersToken: false, isText });
     }
     await changeOwnSettings(network, { access });
   },

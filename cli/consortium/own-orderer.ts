@@ -41,7 +41,7 @@ export function otherUrls({ consenters }: NextConfig, ownId: number): Record<str
 export async function provideCredentials(folder: string, part: OwnPart): Promise<void> {
   const [home, config] = [dirname(folder), readFolderConfig(folder)];
   await withLock(`clients ${clientsFile(home)}`, () =>
-    createOwnClients(home, { ownRoles: roles, hasOrderersToken: false, isKeyToken: true }),
+    createOwnClients(home, { ownRoles: roles, hasOrderersToken: false }),
   );
   if (config.tls.certificateFile === tlsFiles(home).certificateFile)
     await provideCertificate(home, part, ownApiUrl(config));

@@ -5,13 +5,12 @@ import { readFile, rename } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
 import { resolve } from 'node:path';
 import { connect, createServer } from 'node:tls';
-import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { type KeyPair, readCertificates, readKeyPair } from '../../orderer/files/tls-files.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { listOrdererFolders, readFolderConfig } from '../machine/orderer-folder.ts';
 import { createOwnClients } from './clients.ts';
-import { type Access, caFile, findOrdererFolders, type Network, readOwnChain } from './home.ts';
+import { type Access, caFile, findOrdererFolders, type Network } from './home.ts';
 import { prepareSettings, writeNetwork } from './orderer-settings.ts';
 import { supervise } from './orderers.ts';
 
@@ -35,9 +34,7 @@ export async function setAccess(network: Network, access: Access): Promise<void>
     ...settings,
     api: { ...settings.api, access },
   }));
-  const root = attempt(() => readOwnChain(network.home));
-  const isKeyToken = root?.config.settings.hardened === true;
-  if (access === 'clients') await createOwnClients(network.home, { isKeyToken });
+  if (access === 'clients') await createOwnClients(network.home);
   await write();
 }
 

@@ -37,8 +37,8 @@ const commandLineName = 'command-line';
 export const orderersName = 'orderers';
 
 /** 256 random bits. The prefix lets scanners find tokens that were published by mistake. */
-export const createToken = (isKeyToken = false): string =>
-  `${isKeyToken ? keyTokenPrefix : 'vbt_'}${randomBytes(32).toString('base64url')}`;
+export const createToken = ({ isText = false } = {}): string =>
+  `${isText ? 'vbt_' : keyTokenPrefix}${randomBytes(32).toString('base64url')}`;
 
 /** The members of an entry by which orderers recognise this token, and its key if it has one. */
 export function credentialsOfToken(token: string): Pick<ClientEntry, 'tokenSha256' | 'commonName'> {
@@ -91,7 +91,7 @@ export async function grantAdministratorRole(home: string): Promise<void> {
 /** Gives the orderers and the command line a token and an entry, unless they have them. */
 export async function createOwnClients(
   home: string,
-  { ownRoles = commonRoles as readonly Role[], hasOrderersToken = true, isKeyToken = false } = {},
+  { ownRoles = commonRoles as readonly Role[], hasOrderersToken = true, isText = false } = {},
 ): Promise<void> {
   const entries = readClients(clientsFile(home));
   const own = [
@@ -102,7 +102,7 @@ export async function createOwnClients(
     if (!existsSync(file)) {
       // The orderers on other machines may still use the token of the entry.
       if (name === orderersName && entries.has(name)) continue;
-      await writeSecret(file, `${createToken(isKeyToken && name === commandLineName)}\n`);
+      await writeSecret(file, `${createToken({ isText })}\n`);
     }
     const credentials = credentialsOfToken(readToken(file));
     const { tokenSha256 } = credentials;
@@ -140,7 +140,7 @@ export async function renewToken(
   if (name !== commandLineName || entry === undefined || withoutTokenKey(entry).commonName)
     throw new Failure(
       'configuration',
-      `Nothing was changed: the list has no client "${commandLineName}" with only the token in ${file}. \`verbatim network access clients\` creates a missing one. For another client, put the output of \`verbatim network clients add NAME --role ROLES --replace --key-token\` into that file.`,
+      `Nothing was changed: the list has no client "${commandLineName}" with only the token in ${file}. \`verbatim network access clients\` creates a missing one. For another client, put the output of \`verbatim network clients add NAME --role ROLES --replace\` into that file.`,
     );
   const refusing = await findRefusalOfKeys(urls);
   if (refusing !== undefined)
@@ -148,7 +148,7 @@ export async function renewToken(
       'failed',
       `Nothing was changed: ${refusing} would not accept the new token from commands, because it has a version before 0.5, or is an HTTP proxy. Upgrade or stop that orderer.`,
     );
-  const token = createToken(true);
+  const token = createToken();
 
   await writeSecret(file, `${token}\n`);
   entries.set(name, { ...entry, ...credentialsOfToken(token) });

@@ -149,9 +149,7 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
   });
   await writeFile(genesisFile(folder), block);
   const { access = hosts === undefined ? 'owner' : 'clients' } = options;
-  // Without `hardened`, the orderers may have version 0.4, which takes no key connections.
-  if (access === 'clients')
-    await createOwnClients(folder, { ownRoles: roles, isKeyToken: hardened });
+  if (access === 'clients') await createOwnClients(folder, { ownRoles: roles });
   // Otherwise the orderers would sign data for every host that reaches the API.
   const api = { access, signForClients: hosts === undefined || access === 'clients' };
   const settings = { api, transport: { provider }, durability };

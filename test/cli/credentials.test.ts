@@ -21,7 +21,7 @@ Object.assign(process.env, { VERBATIM_HOME: home, VERBATIM_API: own, VERBATIM_TO
 const hasToken = (url: string): boolean =>
   credentialsAt(url).some((each) => 'token' in each && each.token !== undefined);
 
-t.test('credentials: an ordinary token goes only to URLs that the user has named', async (t) => {
+t.test('credentials: a text token goes only to URLs that the user has named', async (t) => {
   useCredentials();
   const from = 'https://from.invalid';
   t.strictSame([own, other, from].map(hasToken), [true, false, false]);

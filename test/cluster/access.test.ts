@@ -13,7 +13,7 @@ import { apiPort, apiUrl, clientsFile, openNetwork, ordererHome } from '../../cl
 import { readSettings, settingsFile, writeJson } from '../../cli/network/orderer-settings.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
-import { type Credentials, createFetch } from '../../client/transport/credentials.ts';
+import { type Credentials, createFetch, fetchWith } from '../../client/transport/credentials.ts';
 import { readBody } from '../../client/transport/request.ts';
 import { advised } from '../networks/advice.ts';
 import { verbatim } from '../networks/command-line.ts';
@@ -70,10 +70,22 @@ t.test('access clients: tokens count at once, without a restart', async (t) => {
   t.match(await run('submit'), { code: 0 });
   token = (await run('network clients add billing --role writer')).stdout.trim();
   t.notMatch(readFileSync(clientsFile(home), 'utf8'), token);
+  const text = (await run('network clients add proxied --role reader --text-token')).stdout.trim();
+  const shared = readFileSync(join(home, 'orderers.token'), 'utf8');
+  t.strictSame(
+    [token, shared, text].map((each) => each.slice(0, 4)),
+    ['vbk_', 'vbk_', 'vbt_'],
+  );
+  for (const each of [token, text]) {
+    const headers = { authorization: `Bearer ${each}` };
+    t.equal((await fetch(chain, { method: 'HEAD', headers })).status, 200, 'as curl sends it');
+  }
+  await run('network clients remove proxied');
   t.match(await new Client({ orderers: [urlOf(2)], token }).submitData(Buffer.from('a')), {
     status: 'certified',
   });
-  t.equal(await statusOf(`http://127.0.0.1:${operationsPort(network, 1)}/metrics`, { token }), 403);
+  const metrics = `http://127.0.0.1:${operationsPort(network, 1)}/metrics`;
+  t.equal((await fetchWith({ token })(metrics, { method: 'HEAD' })).status, 403, 'sent as text');
   t.match(await run('network clients add billing --role reader'), { code: 1, stderr: /exists/ });
   t.match(await run('network clients add a/b --role reader'), { code: 2, stdout: /^$/ });
   const previous = token;

@@ -76,7 +76,7 @@ async function start({ id, key, card, home, folder, url }: Party, proposal?: Sho
       genesis: readGenesis(crypto, genesis).hash,
     });
   }
-  await createOwnClients(home, { hasOrderersToken: false, isKeyToken: true });
+  await createOwnClients(home, { hasOrderersToken: false });
   const api = { access: 'clients', listen: new URL(url).host };
   // Nothing listens at this address, so only that in the chain leads to orderer 4.
   const outdated = { 4: loopbackAddress() };
