@@ -14,11 +14,14 @@ import { type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
 import { requireBlock, requireLink, requireProved } from '../../ledger/verify/block-rejection.ts';
 import { commonReason, type Rejected, Rejection } from '../../ledger/verify/rejection.ts';
 import { type Restarted, restartsOf } from '../../ledger/verify/restarts.ts';
-import { readStoredFile } from '../../orderer/files/stored-file.ts';
+import { readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { utf16Encoding } from '../../orderer/files/text-file.ts';
 import { toVerdict } from '../../proofs/text-format.ts';
 import { type ChainSurvey, surveyChain, warnUnconfirmed, widenSurvey } from './chain-survey.ts';
 import { ordererUrls, parseUrl } from './connection.ts';
+
+/** A block of Fabric may be as large as a message of protobuf. */
+export const savedBlockBytesMax = 2 ** 31;
 
 /** The blocks from `oldest` up to `head` are valid. */
 type Audit = Restarted & { readonly head: ChainHead; readonly oldest: number };
@@ -56,7 +59,7 @@ function auditFolder(folder: string, genesis: Uint8Array, onBlock: OnBlock): Aud
   let { head } = readGenesis(nodeCrypto, anchor.genesis.bytes);
   let previous = anchor.genesis.bytes;
   for (const file of listBlockFiles(folder)) {
-    const bytes = readStoredFile(file);
+    const bytes = readBoundedFile(file, savedBlockBytesMax);
     if (equalBytes(bytes, previous)) continue;
     const { header } = parseSavedBlock(file, bytes);
     if (header.number === 0) throw new Rejection('other-chain', 'block 0 is not the trusted one');
@@ -79,7 +82,10 @@ function listBlockFiles(folder: string): string[] {
   return readdirSync(folder, { withFileTypes: true })
     .filter((entry) => entry.isFile() && !systemFile.test(entry.name))
     .map(({ name }) => join(folder, name))
-    .map((file) => ({ file, number: parseSavedBlock(file, readStoredFile(file)).header.number }))
+    .map((file) => ({
+      file,
+      number: parseSavedBlock(file, readBoundedFile(file, savedBlockBytesMax)).header.number,
+    }))
     .sort((a, b) => a.number - b.number)
     .map(({ file }) => file);
 }

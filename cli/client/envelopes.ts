@@ -1,6 +1,5 @@
 /** Creates signed envelopes from files or standard input, with the identity that the options of a command select. */
-import { accessSync, constants, createReadStream, existsSync } from 'node:fs';
-import { buffer } from 'node:stream/consumers';
+import { accessSync, constants, existsSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Failure } from '../../base/failure.ts';
 import { createEnvelope, type EnvelopeOptions } from '../../client/sign/create-envelope.ts';
@@ -11,7 +10,8 @@ import { readingSettings } from '../terminal/file-errors.ts';
 import { type CommandTexts, defineCommand, type FlagsOf } from '../terminal/output.ts';
 import { findOwnAnchor, findPass } from './anchors.ts';
 import { channelInUrls, channelOption } from './connection.ts';
-import { isBlank, readLines } from './lines.ts';
+import { openInput, readWholeInput, sizeOfInput } from './input-files.ts';
+import { dataBytesMax, isBlank, readLines, tooLarge } from './lines.ts';
 
 /**
  * Maximum size of one request: within the limits of the API, and large enough that its overhead is
@@ -120,11 +120,13 @@ export async function* readInputs(
 ): AsyncGenerator<Input> {
   if (files.length === 0 && process.stdin.isTTY)
     console.error('Reading from the terminal; Ctrl-D ends the input.');
-  // All of them first, so that a wrong name does not leave some submitted and others not.
-  for (const file of files) accessSync(file, constants.R_OK);
+  // All of them first, so that a wrong name or size does not leave some submitted and others not.
+  for (const file of files) {
+    accessSync(file, constants.R_OK);
+    if (!lines && sizeOfInput(file) > dataBytesMax) throw tooLarge(file, linesAdvice);
+  }
   let count = 0;
   for (const [fileIndex, file] of (files.length === 0 ? [undefined] : files).entries()) {
-    const source = openInput(file);
     const name = file ?? 'standard input';
     let skipped = 0;
     let line = 0;
@@ -135,8 +137,8 @@ export async function* readInputs(
       );
     };
     for await (const data of lines
-      ? readLines(source, name, onUnfinished)
-      : [await buffer(source)]) {
+      ? readLines(openInput(file), name, onUnfinished)
+      : [await readData(file, name)]) {
       line++;
       const isSkipped = (lines ? isBlank(data) : data.length === 0) && !allowEmpty;
       if (isSkipped) skipped++;
@@ -154,13 +156,12 @@ export async function* readInputs(
   );
 }
 
-/** Reads a file, or standard input. An error names the file. */
-export async function* openInput(file: string | undefined): AsyncGenerator<Buffer> {
-  try {
-    yield* file === undefined ? process.stdin : createReadStream(file);
-  } catch (error) {
-    throw Object.assign(error as Error, { path: file ?? 'standard input' });
-  }
+const linesAdvice = ' With --lines, each line is a transaction. Or submit a hash of the data.';
+
+async function readData(file: string | undefined, name: string): Promise<Buffer> {
+  const data = await readWholeInput(file, () => dataBytesMax);
+  if (data === undefined) throw tooLarge(name, linesAdvice);
+  return data;
 }
 
 /**

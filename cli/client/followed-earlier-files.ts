@@ -124,13 +124,13 @@ export class EarlierFiles {
     const size = await file.size();
     if (this.#at(fileIndex).line === uncounted) await this.#count(this.#at(fileIndex), file);
     for (let left = this.#at(fileIndex); left.offset < size; left = this.#at(fileIndex)) {
-      const { whole } = await file.readLines(left.offset, 'many');
-      if (whole.length === 0) return;
-      const end = Math.max(left.extent.end, left.offset + whole.length);
+      const read = await file.readLines(left.offset, 'many');
+      if (read.end === left.offset) return;
+      const end = Math.max(left.extent.end, read.end);
       const extent = await file.readExtent(left.extent.start, end);
       const modifiedMs = Math.max(left.modifiedMs, listedMs, await file.modifiedMs());
       await this.#update(fileIndex, { extent, modifiedMs });
-      await this.#update(fileIndex, await passLines(left, whole, submit));
+      await this.#update(fileIndex, await passLines(left, read, submit));
     }
   }
 

@@ -103,20 +103,19 @@ export class FollowedFile {
     if (file === undefined) return this.#findFile(extent);
     if (file.isAt(this.#path)) this.#watch.restart(true);
     // The first line comes alone, so that nothing else is ordered if the key has another first line.
-    const { whole, rest } = await file.readLines(offset, line === 0 ? 'first' : 'many');
-    const end = offset + whole.length;
-    const grown = await file.readExtent(extent.start, Math.max(extent.end, end));
+    const read = await file.readLines(offset, line === 0 ? 'first' : 'many');
+    const grown = await file.readExtent(extent.start, Math.max(extent.end, read.end));
     const changedMs = await file.modifiedMs();
     // This check comes after all reads, so that none of them can be of bytes that were written after a truncation.
     if (!(await file.has(extent)) || (await this.#isRefilled(file, extent))) {
       this.#isTruncated = true;
       return this.#use(undefined);
     }
-    this.#rest = rest;
-    if (whole.length === 0) return !file.isAt(this.#path) && this.#enterNextFile();
+    this.#rest = read.rest;
+    if (read.end === offset) return !file.isAt(this.#path) && this.#enterNextFile();
     await this.#update({ extent: grown, modifiedMs: Math.max(modifiedMs, changedMs) });
     await this.#update(
-      await passLines(this.#position, whole, submit, () => this.#reportUnfinished()),
+      await passLines(this.#position, read, submit, () => this.#reportUnfinished()),
     );
     return true;
   }

@@ -2,6 +2,7 @@
 import { addMark } from './followed-marks.ts';
 import type { ReadFile } from './followed-position.ts';
 import { isJson, splitLines } from './lines.ts';
+import type { ReadLines } from './log-file.ts';
 
 /** `bytes`: without the line feed. `number`: from 1 in each file. */
 export type Line = { readonly bytes: Buffer; readonly number: number; readonly fileIndex: number };
@@ -14,8 +15,8 @@ export type Submit = (lines: readonly Line[]) => Promise<string | undefined>;
  * `onUnfinished` is called if the carried bytes turn out to be no part of the first line.
  */
 export async function passLines(
-  { offset, line, carried, marks, fileIndex }: ReadFile,
-  whole: Buffer,
+  { line, carried, marks, fileIndex }: ReadFile,
+  { whole, end }: ReadLines,
   submit: Submit,
   onUnfinished: () => void = () => {},
 ): Promise<Omit<ReadFile, 'fileIndex' | 'inode'>> {
@@ -27,6 +28,6 @@ export async function passLines(
   const block = await submit(
     lines.map((bytes, at) => ({ bytes, number: line + at + 1, fileIndex })),
   );
-  const place = { offset: offset + whole.length, line: line + lines.length, carried: '' };
+  const place = { offset: end, line: line + lines.length, carried: '' };
   return { ...place, marks: addMark(marks, place, block) };
 }

@@ -4,7 +4,7 @@ import { normalisePem } from '../../api/formats/idempotency-keys.ts';
 import { Failure } from '../../base/failure.ts';
 import type { KeyQuery } from '../../client/read/prover.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { readTextFile } from '../../orderer/files/text-file.ts';
+import { readPemFile } from '../../orderer/files/text-file.ts';
 import { defaultMsp } from '../network/card-file.ts';
 import { keyFile, networkHome } from '../network/home.ts';
 import { type FlagsOf, integerParser } from '../terminal/output.ts';
@@ -86,7 +86,7 @@ async function chooseSigner({ key, mspFolder, msp, client }: KeyFlags): Promise<
   if (client !== undefined) return client === true ? {} : { client };
   if (mspFolder !== undefined) return loadMspIdentity(mspFolder, msp);
   const file = key ?? keyFile(networkHome(), 'client');
-  const text = readTextFile(file, 'name the public key of the signer with --key');
+  const text = readPemFile(file, 'name the public key of the signer with --key');
   const certificate = normalisePem(text) === undefined ? loadIdentity(file).publicKeyPem : text;
   return { certificate, msp: msp ?? defaultMsp(key) };
 }

@@ -7,8 +7,15 @@ import { Failure } from '../../base/failure.ts';
 import { utf16Encoding } from '../../orderer/files/text-file.ts';
 import { describePacked } from './file-kinds.ts';
 
-/** Maximum size of one line: no orderer accepts a larger request. */
-export const lineBytesMax = 32 << 20;
+/** No orderer accepts a larger request. The rest of it is for the headers and the signature of the envelope. */
+export const dataBytesMax = (32 << 20) - (16 << 10);
+
+/** It has the exit code of the orderers' answer to data above the channel's own limit. */
+export const tooLarge = (subject: string, advice = ''): Failure =>
+  new Failure(
+    'rejected',
+    `No channel accepts ${subject}, because it has more than ${dataBytesMax} bytes (too-large).${advice}`,
+  );
 
 export const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
@@ -37,11 +44,7 @@ export async function* readLines(
     const at = chunk.lastIndexOf(lineFeed) + 1;
     if (at < chunk.length) parts.push(chunk.subarray(at));
     length += chunk.length - at;
-    if (length > lineBytesMax)
-      throw new Failure(
-        'usage',
-        `${name}: line ${number + 1} is longer than ${lineBytesMax} bytes.`,
-      );
+    if (length > dataBytesMax) throw tooLarge(`line ${number + 1} of ${name}`);
   }
   if (length === 0) return;
   const last = takeLine();
@@ -85,6 +88,7 @@ const zeroBytes = (subject: string): Failure =>
  * of one. The other bytes are not changed. Throws a Failure if the line is refused.
  */
 export function dataOfLine(line: Buffer, number: number, name: string): Buffer {
+  if (line.length > dataBytesMax) throw tooLarge(`line ${number} of ${name}`);
   let [start, end] = [0, line.length];
   while (byteOrderMark.equals(line.subarray(start, start + 3))) start += 3;
   while (end > start && line[end - 1] === carriageReturn) end--;

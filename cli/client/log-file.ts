@@ -12,7 +12,7 @@ import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { errorCode } from '../terminal/file-errors.ts';
-import { checkEncoding, lineBytesMax, lineFeed } from './lines.ts';
+import { checkEncoding, dataBytesMax, lineFeed } from './lines.ts';
 
 /** Identifies the bytes of a file from `start` up to `end`, by the hashes of their beginning and of their end. */
 export type Extent = {
@@ -20,6 +20,15 @@ export type Extent = {
   readonly end: number;
   readonly head: string;
   readonly tail: string;
+};
+
+export type ReadLines = {
+  /** The whole lines from an offset on. Of a line that is too large to submit, it has only enough to show that. */
+  readonly whole: Buffer;
+  /** The offset after them. */
+  readonly end: number;
+  /** The bytes that were read after them. */
+  readonly rest: Buffer;
 };
 
 /** The number of bytes that `head` and `tail` each cover. */
@@ -58,24 +67,37 @@ export class LogFile {
     }
   }
 
-  /** The whole lines from this offset on, and the bytes that were read after them. */
-  async readLines(offset: number, count: 'first' | 'many') {
-    for (let length = readBytes; length <= lineBytesMax; length *= 2) {
+  async readLines(offset: number, count: 'first' | 'many'): Promise<ReadLines> {
+    for (let length = readBytes; ; length *= 2) {
       const bytes = await this.#read(offset, length);
       const end = 1 + (count === 'first' ? bytes.indexOf(lineFeed) : bytes.lastIndexOf(lineFeed));
       if (end > 0 || bytes.length < length)
-        return { whole: bytes.subarray(0, end), rest: bytes.subarray(end) };
+        return { whole: bytes.subarray(0, end), end: offset + end, rest: bytes.subarray(end) };
+      if (length > dataBytesMax + 1) return this.#passLongLine(offset, bytes);
     }
-    const line = `the line at byte ${offset}`;
-    throw new Failure('usage', `${this.#path}: ${line} is longer than ${lineBytesMax} bytes.`);
+  }
+
+  async #passLongLine(offset: number, beginning: Buffer): Promise<ReadLines> {
+    const none = Buffer.alloc(0);
+    for (let from = offset + beginning.length; ; from += readBytes) {
+      const bytes = await this.#read(from, readBytes);
+      const at = bytes.indexOf(lineFeed);
+      if (at >= 0)
+        return {
+          whole: beginning.fill(lineFeed, beginning.length - 1),
+          end: from + at + 1,
+          rest: none,
+        };
+      if (bytes.length < readBytes) return { whole: none, end: offset, rest: beginning };
+    }
   }
 
   /** Undefined until the file has a whole line. Throws a Failure if it is not text. */
   async readFirstLine(): Promise<Extent | undefined> {
     const start = await this.#findStart();
     checkEncoding(await this.#read(start, hashedBytes), this.#path);
-    const { whole } = await this.readLines(start, 'first');
-    return whole.length === 0 ? undefined : this.readExtent(start, start + whole.length);
+    const { end } = await this.readLines(start, 'first');
+    return end === start ? undefined : this.readExtent(start, end);
   }
 
   /** The number of the whole lines between two offsets, and where they end. */

@@ -1,16 +1,18 @@
 /** The file in which `verbatim tail --position` keeps the last block that it has printed. */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { formatPosition, type KnownBlock, parsePosition } from '../../api/formats/positions.ts';
 import { Failure } from '../../base/failure.ts';
+import { FileError, readStoredFile } from '../../orderer/files/stored-file.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 
-/** The position of a followed log may carry unfinished lines. */
-const positionBytesMax = 256 << 20;
-
-/** Of either command. It is empty unless the file can be a position. */
+/** Of either command. A file that is empty or too large gives no text, and so no position. */
 export function readPositionText(path: string): string {
-  const stats = statSync(path);
-  return stats.isFile() && stats.size <= positionBytesMax ? readFileSync(path, 'utf8') : '';
+  try {
+    return readStoredFile(path).toString();
+  } catch (error) {
+    if (error instanceof FileError && error.code === undefined) return '';
+    throw error;
+  }
 }
 
 export class PositionFile {

@@ -1,5 +1,6 @@
 /** Credentials that a running command reads again when their files are renewed. */
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
+import { attempt } from '../../base/attempt.ts';
 import { LiveFiles } from '../../orderer/files/live-files.ts';
 
 type RenewableOptions<Value> = {
@@ -9,6 +10,8 @@ type RenewableOptions<Value> = {
   /** True for files that nobody has named. The command does without them, and may remove them itself. */
   readonly isOptional?: boolean;
 };
+
+const isPipe = (file: string): boolean => attempt(() => statSync(file).isFIFO()) === true;
 
 /**
  * Returns a function that gives the last valid value. It looks at the files at most ten times a second, and says once
@@ -25,6 +28,8 @@ export function readRenewable<Value>(options: RenewableOptions<Value>): () => Va
   const live: LiveFiles<Value | undefined> = new LiveFiles({
     files,
     read(previous) {
+      // A pipe can be read only once.
+      if (isStarted && files.some(isPipe)) return previous;
       if (isOptional && !files.every(existsSync)) return previous;
       try {
         const value = read(previous);

@@ -113,17 +113,17 @@ export async function openRotated({ path }: RotatedFile): Promise<LogFile | unde
 }
 
 /** The lines of a file that were read, with its inode and the time of its last change then. */
-type ReadLines = { readonly extent: Extent; readonly inode: string; readonly modifiedMs: number };
+type KnownLines = { readonly extent: Extent; readonly inode: string; readonly modifiedMs: number };
 
 /** A file that was created later has only got the inode of the one that was read. */
 export const isSameFile = (
-  read: Omit<ReadLines, 'extent'>,
+  read: Omit<KnownLines, 'extent'>,
   inode: string,
   bornMs: number,
 ): boolean => inode === read.inode && bornMs <= read.modifiedMs;
 
 /** Opens the file that has these lines. The one with this inode is tried first, and then the oldest. */
-export async function findRotated(rotated: readonly RotatedFile[], read: ReadLines) {
+export async function findRotated(rotated: readonly RotatedFile[], read: KnownLines) {
   const same = rotated.filter(
     ({ inode, bornMs, isCompressed }) => !isCompressed && isSameFile(read, inode, bornMs),
   );

@@ -2,11 +2,11 @@
 import { attempt } from '../../base/attempt.ts';
 import { findJson } from '../../base/mailed-text.ts';
 import { type Rejected, Rejection } from '../../ledger/verify/rejection.ts';
-import { decodeText } from '../../orderer/files/text-file.ts';
+import { decodeText, utf16Encoding } from '../../orderer/files/text-file.ts';
 import { trustedFiles } from './anchors.ts';
 import { describeRejected, verificationFailure } from './block-source.ts';
-import { openInput } from './envelopes.ts';
 import { describeMisfit, withArticle } from './file-kinds.ts';
+import { readWholeInput } from './input-files.ts';
 
 /** A receipt has a whole block and all configs. Twice this many bytes still fit into a string. */
 export const receiptBytesMax = 250 << 20;
@@ -17,18 +17,20 @@ export class SavedFiles {
   readonly misfits: string[] = [];
 
   /** Reads a file, or standard input. `kinds`: what it may be, such as "proof". */
-  async readBytes(kinds: readonly string[], file: string | undefined, bytesMax: number) {
-    const chunks: Buffer[] = [];
-    let length = 0;
-    for await (const chunk of openInput(file)) {
-      length += chunk.length;
-      if (length > bytesMax) {
-        const what = withArticle(kinds.join(' or '));
-        throw new Rejection('damaged', `${file ?? 'the input'} is too large for ${what}`);
-      }
-      chunks.push(chunk);
+  readBytes(kinds: readonly string[], file: string | undefined, bytesMax: number): Promise<Buffer> {
+    return this.#read(kinds, file, () => bytesMax);
+  }
+
+  async #read(
+    kinds: readonly string[],
+    file: string | undefined,
+    bytesMaxOf: (beginning: Buffer) => number,
+  ) {
+    const bytes = await readWholeInput(file, bytesMaxOf);
+    if (bytes === undefined) {
+      const what = withArticle(kinds.join(' or '));
+      throw new Rejection('damaged', `${file ?? 'the input'} is too large for ${what}`);
     }
-    const bytes = Buffer.concat(chunks);
     const misfit = describeMisfit(bytes, kinds);
     if (misfit !== undefined) this.misfits.push(`${file ?? 'The input'} ${misfit}`);
     return bytes;
@@ -36,7 +38,8 @@ export class SavedFiles {
 
   /** UTF-16 takes twice the room. The verifiers undo all other changes of editors and mail programs. */
   async readText(kinds: readonly string[], file: string | undefined, lengthMax: number) {
-    return decodeText(await this.readBytes(kinds, file, 2 * lengthMax));
+    const bytesMaxOf = (beginning: Buffer) => (utf16Encoding(beginning) ? 2 : 1) * lengthMax;
+    return decodeText(await this.#read(kinds, file, bytesMaxOf));
   }
 }
 

@@ -22,7 +22,7 @@ import {
   readPosition,
   writePosition,
 } from './followed-position.ts';
-import { dataOfLine, isBlank } from './lines.ts';
+import { dataBytesMax, dataOfLine, isBlank } from './lines.ts';
 import { type Result, submitInputs } from './submit-inputs.ts';
 
 export type FollowSettings = {
@@ -139,7 +139,7 @@ export async function submitFollowed(
 function inputsOf(lines: readonly Line[], { file: name, allowEmpty }: FollowSettings): Input[] {
   return lines.flatMap(({ bytes, number: line, fileIndex }) => {
     try {
-      const data = dataOfLine(withoutHole(bytes), line, name);
+      const data = dataOfLine(bytes.length > dataBytesMax ? bytes : withoutHole(bytes), line, name);
       return isBlank(data) && !allowEmpty ? [] : { data, name, fileIndex, line };
     } catch (error) {
       if (!(error instanceof Failure)) throw error;

@@ -1,9 +1,11 @@
 /** `verbatim fabric orderer …`: changes the orderers of a channel while they run. */
-import { readFileSync } from 'node:fs';
+
 import { Argument, Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { faultModelNames } from '../../ledger/fault-model.ts';
+import { readStoredFile } from '../../orderer/files/stored-file.ts';
+import { readPemFile } from '../../orderer/files/text-file.ts';
 import { findConsenter } from '../channel/administration.ts';
 import {
   addConsenter,
@@ -148,14 +150,20 @@ function openChannel(flags: ChannelFlags): ChannelAccess {
       `The config of the orderer at ${address} is trusted. To let other orderers confirm it, name them with --witness.`,
     );
   const witnesses = { addresses, needed: addresses.length };
-  return { address, witnesses, tlsRoot: readFileSync(tlsRoot), channel, administrators };
+  return {
+    address,
+    witnesses,
+    tlsRoot: Buffer.from(readPemFile(tlsRoot)),
+    channel,
+    administrators,
+  };
 }
 
 async function readConfig(flags: ChannelFlags): Promise<ConfigInForce> {
   const { configBlock: file } = flags;
   if (file === undefined) return fetchConfig(openChannel(flags));
   try {
-    return readConfigInForce(readFileSync(file));
+    return readConfigInForce(readStoredFile(file));
   } catch (error) {
     throw new Failure('configuration', `${file}: ${(error as Error).message}`);
   }

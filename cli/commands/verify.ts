@@ -16,7 +16,12 @@ import { verifyEvidence } from '../../ledger/verify/evidence.ts';
 import { type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { type Rejected, Rejection } from '../../ledger/verify/rejection.ts';
 import { restartsOf } from '../../ledger/verify/restarts.ts';
-import { parseSavedBlock, verificationFailure, verifyChain } from '../client/block-source.ts';
+import {
+  parseSavedBlock,
+  savedBlockBytesMax,
+  verificationFailure,
+  verifyChain,
+} from '../client/block-source.ts';
 import { channelOption, genesisOption, readTrustedGenesis } from '../client/connection.ts';
 import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
 import {
@@ -35,9 +40,6 @@ import {
 } from '../terminal/output.ts';
 import { verifyAnchor } from './anchors.ts';
 import { verifyProofCommand, verifySince } from './proofs.ts';
-
-/** A block of Fabric may be as large as a message of protobuf. */
-const blockBytesMax = 2 ** 31;
 
 function verifyCommand(...texts: CommandTexts) {
   return defineCommand(...texts)
@@ -133,7 +135,7 @@ const block = verifyCommand(
       const lines: string[] = [];
       let described = '';
       for (const file of files.length > 0 ? files : [undefined]) {
-        const bytes = await saved.readBytes(['block'], file, blockBytesMax);
+        const bytes = await saved.readBytes(['block'], file, savedBlockBytesMax);
         const storedBlock = parseSavedBlock(file ?? 'the input', bytes);
         const { number, previousHash } = storedBlock.header;
         if (isUnproved && !equalBytes(previousHash, head.tip)) break;

@@ -9,7 +9,7 @@ import { generateSigner } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { canonicalPem, parsePublicKey } from '../../ledger/public-key.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { readTextFile } from '../../orderer/files/text-file.ts';
+import { readPemFile } from '../../orderer/files/text-file.ts';
 import { fetchConfig } from '../channel/administration.ts';
 import { changeConfig, checkChange } from '../channel/config-change.ts';
 import {
@@ -55,7 +55,7 @@ const isCertificate = (pem: string): boolean => pem.includes('BEGIN CERTIFICATE'
 
 /** A certificate as it is, or the public key in the form that clients send it. */
 export function readPublicKey(file: string): string {
-  const text = readTextFile(file);
+  const text = readPemFile(file);
   if (parsePublicKey(text) !== undefined) {
     return isCertificate(text) ? text : canonicalPem(text);
   }

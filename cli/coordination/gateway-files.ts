@@ -1,12 +1,11 @@
 /** The files of a gateway that are read again when they change: its certificate and its users. */
-import { readFileSync } from 'node:fs';
 import { messageOf } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import type { Log } from '../../coordination/chain/log.ts';
 import type { GatewayTls } from '../../coordination/gateway/listener.ts';
 import { findCertificateFault } from '../../orderer/files/certificate-check.ts';
 import { LiveFiles } from '../../orderer/files/live-files.ts';
-import { decodeText } from '../../orderer/files/text-file.ts';
+import { readTextFile } from '../../orderer/files/text-file.ts';
 import { readCertificates, readKeyPair } from '../../orderer/files/tls-files.ts';
 import type { StartFlags } from './gateway-flags.ts';
 import { type JaasUsers, parseJaasUsers } from './jaas.ts';
@@ -54,7 +53,7 @@ export function openGatewayFiles(flags: StartFlags, log: Log): GatewayFiles {
 }
 
 function readUsers(file: string): JaasUsers {
-  const text = decodeText(readFileSync(file));
+  const text = readTextFile(file);
   try {
     return parseJaasUsers(text);
   } catch (error) {

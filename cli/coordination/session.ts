@@ -1,11 +1,12 @@
 /** The options and the session that all client commands of `verbatim coordination` have. */
-import { readFileSync } from 'node:fs';
+
 import { Option } from 'commander';
 import { Failure } from '../../base/failure.ts';
 import { escapeControls } from '../../coordination/chain/log.ts';
 import { CoordinationClient } from '../../coordination/client/client.ts';
 import { parseGatewayAddress } from '../../coordination/client/link.ts';
 import { CoordinationError } from '../../coordination/client/types.ts';
+import { readPemFile } from '../../orderer/files/text-file.ts';
 import { defineCommand, type FlagsOf, integerParser } from '../terminal/output.ts';
 
 export type SessionFlags = FlagsOf<typeof clientCommand>;
@@ -33,7 +34,7 @@ export function clientCommand(name: string, description: string, example: string
 function readTls({ tlsCa: ca, tlsCert: cert, tlsKey: key }: SessionFlags) {
   const files = Object.entries({ ca, cert, key }).filter(([, file]) => file !== undefined);
   if (files.length === 0) return undefined;
-  return Object.fromEntries(files.map(([name, file]) => [name, readFileSync(file!, 'utf8')]));
+  return Object.fromEntries(files.map(([name, file]) => [name, readPemFile(file!)]));
 }
 
 /** Parses --sasl here, because commander's error for an invalid option would print the password. */

@@ -1,4 +1,5 @@
 /** A client of the participation API: finds and joins channels as `osnadmin` does, and restarts them. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type {
@@ -19,6 +20,7 @@ import type { ScrubStart } from '../../fabric/participation/scrub-requests.ts';
 import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
+import { readPemFile } from '../../orderer/files/text-file.ts';
 import type { CounterSource } from '../channel/counters.ts';
 import { parseAddress } from '../machine/addresses.ts';
 import { errorCode } from '../terminal/file-errors.ts';
@@ -78,7 +80,9 @@ export function connectToAdminPorts(
   addresses: readonly string[],
   { caFile, clientCert, clientKey }: AdminTlsFlags,
 ) {
-  const files = [caFile, clientCert, clientKey].flatMap((file) => (file ? readFileSync(file) : []));
+  const files = [caFile, clientCert, clientKey].flatMap((file) =>
+    file ? Buffer.from(readPemFile(file)) : [],
+  );
   const [ca, cert, key] = files;
   const tls = ca && cert && key && { ca, cert, key };
   if (!tls && files.length > 0)

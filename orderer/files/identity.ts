@@ -6,14 +6,14 @@ import { fastestSigner } from '../../ledger/crypto/sodium.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { Damage } from '../../ledger/store-interface.ts';
 import { FileError } from './stored-file.ts';
-import { readTextFile } from './text-file.ts';
+import { readPemFile } from './text-file.ts';
 
 /**
  * Throws a FileError if the file is missing, has no valid key, or can be read by other users.
  * `remedy`: what replaces a lost key.
  */
 export function loadIdentity(keyFile: string, remedy = 'restore it from a backup'): Signer {
-  const pem = readTextFile(keyFile, remedy);
+  const pem = readPemFile(keyFile, remedy);
   const signer = attempt(() => fastestSigner(pem));
   if (signer === undefined)
     throw new FileError(`${keyFile} has no Ed25519 or P-256 private key in PEM format: ${remedy}`);

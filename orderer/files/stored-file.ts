@@ -2,7 +2,7 @@
  * Reads files that an orderer or a command cannot do without. An error names the file, the cause and
  * the remedy: Node's own errors of failed reads do not say which file it was.
  */
-import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 import { isDamageError } from '../../base/io/disk.ts';
 
 export class FileError extends Error {
@@ -16,42 +16,64 @@ export class FileError extends Error {
   }
 }
 
-/** Throws a FileError if the file cannot be read, or is empty. `remedy`: what replaces the file. */
-export function readStoredFile(file: string, remedy = ''): Buffer {
-  return readOrExplain(file, remedy, () => readFileSync(file));
-}
+/** Above a config block and an anchor. */
+const storedFileBytesMax = 256 << 20;
+/** A pipe that no program opens within this time counts as empty. */
+const writerWaitMs = 2_000;
 
-/** As `readStoredFile`, for a file from another party. It may be a pipe without an end. */
+/** As `readBoundedFile`, for a file that may be as large as an anchor. */
+export const readStoredFile = (file: string, remedy = ''): Buffer =>
+  readBoundedFile(file, storedFileBytesMax, remedy);
+
+/**
+ * Throws a FileError if the file cannot be read, is empty, or is too large. It may be a pipe or a device without an end.
+ * `remedy`: what replaces the file.
+ */
 export function readBoundedFile(file: string, bytesMax: number, remedy = ''): Buffer {
-  const content = readOrExplain(file, remedy, () => readStart(file, bytesMax + 1));
-  if (content.length <= bytesMax) return content;
-  throw new FileError(`${file} is too large: it may have ${bytesMax} bytes`);
+  let content: Buffer | undefined;
+  try {
+    content = readUpTo(file, bytesMax);
+  } catch (error) {
+    throw fileError(file, remedy, error as NodeJS.ErrnoException);
+  }
+  if (content === undefined)
+    throw new FileError(`${file} is too large: it may have ${bytesMax} bytes`);
+  // A power failure can leave an empty file.
+  if (content.length === 0) throw new FileError(withRemedy(`${file} is empty`, remedy));
+  return content;
 }
 
-function readStart(file: string, bytesMax: number): Buffer {
-  const descriptor = openSync(file, 'r');
+/** Undefined if the file has more. */
+function readUpTo(file: string, bytesMax: number): Buffer | undefined {
+  // Otherwise opening a pipe would wait for a writer without end.
+  const descriptor = openSync(file, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
+    const stats = fstatSync(descriptor);
+    if (stats.isFile() && stats.size > bytesMax) return undefined;
+    const deadlineMs = stats.isFIFO() ? performance.now() + writerWaitMs : 0;
     const [chunk, chunks] = [Buffer.allocUnsafe(1 << 16), [] as Buffer[]];
-    for (let total = 0, length = 1; length > 0 && total < bytesMax; total += length) {
-      length = readSync(descriptor, chunk);
-      chunks.push(Buffer.from(chunk.subarray(0, length)));
+    for (let total = 0; total <= bytesMax;) {
+      const length = readAvailable(descriptor, chunk);
+      if (length === 0 && (total > 0 || performance.now() > deadlineMs))
+        return Buffer.concat(chunks);
+      if (length) chunks.push(Buffer.from(chunk.subarray(0, length)));
+      else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2);
+      total += length ?? 0;
     }
-    return Buffer.concat(chunks);
+    return undefined;
   } finally {
     closeSync(descriptor);
   }
 }
 
-function readOrExplain(file: string, remedy: string, read: () => Buffer): Buffer {
-  let content: Buffer;
+/** Undefined while the writer of a pipe has sent nothing more, as when it asks for a passphrase. */
+function readAvailable(descriptor: number, chunk: Buffer): number | undefined {
   try {
-    content = read();
+    return readSync(descriptor, chunk);
   } catch (error) {
-    throw fileError(file, remedy, error as NodeJS.ErrnoException);
+    if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return undefined;
+    throw error;
   }
-  // A power failure can leave an empty file.
-  if (content.length === 0) throw new FileError(withRemedy(`${file} is empty`, remedy));
-  return content;
 }
 
 function fileError(file: string, remedy: string, error: NodeJS.ErrnoException): FileError {

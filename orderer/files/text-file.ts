@@ -2,11 +2,20 @@
  * Reads text files that people edit: settings, keys, receipts. Some editors put a byte order mark in
  * front, or save as UTF-16.
  */
-import { readStoredFile } from './stored-file.ts';
+import { readBoundedFile } from './stored-file.ts';
 
-/** Throws as `readStoredFile`. */
-export const readTextFile = (file: string, remedy?: string): string =>
-  decodeText(readStoredFile(file, remedy));
+/** A list of 100,000 clients has about 25 MB. */
+const textFileBytesMax = 64 << 20;
+/** Keys and certificates. The bundle of all public CAs has about 250 kB. */
+const pemFileBytesMax = 4 << 20;
+
+/** Throws as `readBoundedFile`. */
+export const readTextFile = (file: string, remedy?: string, bytesMax = textFileBytesMax): string =>
+  decodeText(readBoundedFile(file, bytesMax, remedy));
+
+/** For a file with keys or certificates. */
+export const readPemFile = (file: string, remedy?: string): string =>
+  readTextFile(file, remedy, pemFileBytesMax);
 
 /** Decodes UTF-8, or UTF-16 with a byte order mark. The mark is not part of the text. */
 export function decodeText(bytes: Uint8Array): string {

@@ -2,7 +2,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { FileError } from './stored-file.ts';
-import { readTextFile } from './text-file.ts';
+import { readPemFile, readTextFile } from './text-file.ts';
 
 export type KeyPair = {
   /** In PEM format, followed by the certificates of intermediate CAs. */
@@ -16,7 +16,7 @@ const certificatePattern = /-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICAT
 
 /** The certificates in PEM format, without any other text. Node would ignore invalid ones. */
 export function readCertificates(file: string): string {
-  const blocks = readTextFile(file).match(certificatePattern);
+  const blocks = readPemFile(file).match(certificatePattern);
   if (blocks === null) {
     throw new FileError(
       `${file} has no certificate in PEM format; \`openssl x509 -inform der\` converts one from DER`,
@@ -49,7 +49,7 @@ export function readKeyPair(certificateFile: string, keyFile: string): KeyPair {
 }
 
 function readPrivateKey(file: string): KeyObject {
-  const pem = readTextFile(file);
+  const pem = readPemFile(file);
   if (/ENCRYPTED/.test(pem)) {
     throw new FileError(`${file} has a passphrase; \`openssl pkey\` writes the key without it`);
   }
@@ -63,8 +63,11 @@ function readPrivateKey(file: string): KeyObject {
 /** The characters of a bearer token (RFC 6750 §2.1). */
 export const isToken = (text: string): boolean => /^[\w.~+/-]{1,1024}=*$/.test(text);
 
+/** The longest token in UTF-16, and room for blank lines. */
+const tokenFileBytesMax = 8 << 10;
+
 export function readToken(file: string): string {
-  const token = readTextFile(file).trim();
+  const token = readTextFile(file, '', tokenFileBytesMax).trim();
   if (isToken(token)) return token;
   throw new FileError(`${file} must contain a token and nothing else`);
 }

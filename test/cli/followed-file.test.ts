@@ -555,6 +555,15 @@ t.test('followed file: a new file must begin when the dated one before it ends',
   );
 });
 
+t.test('followed file: goes past a line that is too large, and keeps little of it', async (t) => {
+  const log = await createLog(t);
+  log.write(`a\n${'x'.repeat(40 << 20)}`);
+  t.strictSame(await log.read(), ['a']);
+  log.write('\nb\n');
+  const [, long, last] = await log.read();
+  t.strictSame([long!.length, last, log.ids()], [(32 << 20) - 1, 'b', ['0 1', '0 2', '0 3']]);
+});
+
 t.test('followed file: reports lines that end with carriage returns alone', async (t) => {
   const log = await createLog(t);
   log.write('a\rb\r');

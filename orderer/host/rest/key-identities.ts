@@ -9,7 +9,7 @@ import {
 import { keyFilesOf } from '../../files/identity.ts';
 import { packProposal, type ShownProposal } from '../../files/introduction.ts';
 import { LiveFiles } from '../../files/live-files.ts';
-import { readTextFile } from '../../files/text-file.ts';
+import { readPemFile } from '../../files/text-file.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { splitAddress } from '../../transport/listen-addresses.ts';
 
@@ -18,7 +18,7 @@ export function readKeyIdentities(keyFile: string, proposal?: ShownProposal): Ke
   const packed = proposal && packProposal(proposal);
   const attachment = packed && packed.length <= attachmentBytesMax ? packed : undefined;
   return keyFilesOf(keyFile).flatMap(
-    (file) => attempt(() => createKeyIdentity(readTextFile(file), attachment)) ?? [],
+    (file) => attempt(() => createKeyIdentity(readPemFile(file), attachment)) ?? [],
   );
 }
 
