@@ -7,10 +7,9 @@ import { existsSync } from 'node:fs';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';
-import { Client } from '../../client/client.ts';
 import { configsUpTo, descendsFrom, type VerifiedConfig } from '../../client/light/configs.ts';
 import { countOrderers } from '../../client/light/witnesses.ts';
-import { isRejection } from '../../client/transport/request.ts';
+import { fetchBody, isRejection, smallBytesMax } from '../../client/transport/request.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { administratorKeys } from '../../ledger/config/administrators.ts';
 import { identityPem } from '../../ledger/config/approval.ts';
@@ -26,6 +25,7 @@ import { loadIdentity } from '../../orderer/files/identity.ts';
 import { trustedBytes } from '../client/anchors.ts';
 import { type ChainSurvey, confirmChain, surveyChain } from '../client/chain-survey.ts';
 import { channelOfUrl, findProblem, requestFailure } from '../client/connection.ts';
+import { fetchWithinChain } from '../client/trusted-root.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { fetchChain } from '../network/health.ts';
 import { newestConfigFile } from '../network/home.ts';
@@ -110,9 +110,7 @@ export async function orderUpdate(change: Change): Promise<VerifiedConfig> {
     progress.showStandstill(`Waiting until channel "${config.channel}" orders the change.`);
     const url = urls[submitted.length % urls.length]!;
     submitted.push(update.envelope);
-    const problem = await new Client({ orderers: [url], retryMs: 0 })
-      .submit(update.envelope, { signal: AbortSignal.timeout(attemptMs) })
-      .then(() => undefined, findProblem);
+    const problem = await sendUpdate(url, update.envelope, chain.root);
     if (isRejection(problem) && !passingCodes.includes(problem.code)) {
       rejecting.add(url);
       const refusals = answers.filter(({ source }) => rejecting.has(source.url));
@@ -135,6 +133,17 @@ export async function orderUpdate(change: Change): Promise<VerifiedConfig> {
     );
   return chain.config;
 }
+
+/** Returns the problem with which the orderer has answered. Only the chain shows whether the update is ordered. */
+const sendUpdate = (url: string, body: Uint8Array, root: VerifiedConfig) =>
+  fetchBody(`${url}/v1/transactions?wait=certified`, {
+    fetch: fetchWithinChain(root),
+    type: 'application/octet-stream',
+    body,
+    signal: AbortSignal.timeout(attemptMs),
+    timeoutMs: attemptMs,
+    bytesMax: smallBytesMax,
+  }).then(() => undefined, findProblem);
 
 /** The keys that certify blocks, or approve configs. */
 const rulingKeys = (config: ChannelConfig): string[] => [

@@ -109,7 +109,7 @@ export async function saveOwnAnchor(config: VerifiedConfig, home = networkHome()
 }
 
 /**
- * Moves this machine's anchor to the last config that shuts something out. The survey must have asked enough URLs that
+ * Moves this machine's anchor to the last config that shuts out a key, an address or a chain. The survey must have asked enough URLs that
  * no orderer has chosen, of which the first is a member's own. An owner's anchor stays, because a restore is an
  * ordinary procedure there, and may abandon any config.
  */
@@ -135,7 +135,11 @@ function shutsOut(config: VerifiedConfig): boolean {
   const before = config.previous!;
   const keysOf = ({ consortium }: VerifiedConfig) =>
     consortium?.members.map(({ key }) => key).join();
-  return config.isRestart || hasFormerKey(before, config) || keysOf(before) !== keysOf(config);
+  // Commands find the other orderers by the anchor while the member's own is down.
+  const urlsOf = ({ consenters }: VerifiedConfig) =>
+    consenters.map(({ addresses }) => addresses?.api).join();
+  const isChanged = [keysOf, urlsOf].some((list) => list(before) !== list(config));
+  return config.isRestart || hasFormerKey(before, config) || isChanged;
 }
 
 export type Pass = ReturnType<typeof parsePass>;

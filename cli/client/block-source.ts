@@ -17,8 +17,8 @@ import { type Restarted, restartsOf } from '../../ledger/verify/restarts.ts';
 import { readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { utf16Encoding } from '../../orderer/files/text-file.ts';
 import { toVerdict } from '../../proofs/text-format.ts';
-import { type ChainSurvey, surveyChain, warnUnconfirmed, widenSurvey } from './chain-survey.ts';
-import { ordererUrls, parseUrl } from './connection.ts';
+import { type ChainSurvey, describeShortage, surveyGiven, widenSurvey } from './chain-survey.ts';
+import { asksMembers, ordererUrls, parseUrl, unconfirmedFailure } from './connection.ts';
 
 /** A block of Fabric may be as large as a message of protobuf. */
 export const savedBlockBytesMax = 2 ** 31;
@@ -116,7 +116,8 @@ async function auditOrderers(
   const listFaults = () => [...light.faults].map(([{ url }, { message }]) => `${url}: ${message}`);
   const anchor = readAnchor(nodeCrypto, genesis);
   let { head } = readGenesis(nodeCrypto, anchor.genesis.bytes);
-  for (let oldest = 0, skips = 0; ; skips++) {
+  let oldest = 0;
+  for (let skips = 0; ; skips++) {
     try {
       for await (const block of light.blocks(chain, Math.max(1, oldest))) {
         onBlock(block.bytes, block.newBlock.number);
@@ -124,13 +125,7 @@ async function auditOrderers(
       }
       for (const fault of listFaults())
         console.error(`An orderer has sent an invalid block. ${fault}.`);
-      return (
-        (await compareWithMembers(chain, head)) ?? {
-          head,
-          oldest,
-          ...restartsOf(configAt(chain.config, head.height)),
-        }
-      );
+      break;
     } catch (error) {
       const next = Math.max(oldest, head.height);
       chain = await surveyForAudit(urls, genesis);
@@ -149,16 +144,18 @@ async function auditOrderers(
       return describeRejected({ reason, why: listFaults().join('; ') });
     }
   }
+  const audit = { head, oldest, ...restartsOf(configAt(chain.config, head.height)) };
+  return (await compareWithMembers(chain, head)) ?? audit;
 }
 
-/** Returns an error if the other members have another chain than the audited one, and warns unless they confirm it. */
+/** Returns an error if the other members have another chain than the audited one. Throws a Failure if too few confirm it. */
 async function compareWithMembers(
   audited: ChainSurvey,
   { height, tip }: ChainHead,
 ): Promise<string | undefined> {
-  const wide = await widenSurvey(audited);
-  if (wide.doubt !== undefined) warnUnconfirmed(wide.doubt);
-  if (wide.doubt !== undefined || wide === audited) return undefined;
+  const wide = await settle(asksMembers() ? await widenSurvey(audited) : audited);
+  if (wide.doubt !== undefined) throw unconfirmedFailure(wide.doubt);
+  if (wide === audited) return undefined;
   const last = height - 1;
   // A restart that only the audited orderer has may be made up, so only one of the others explains the difference.
   const isRestarted = configsUpTo(wide.config).some(
@@ -177,15 +174,22 @@ async function compareWithMembers(
   });
   if (!descendsFrom(audited.config, configAt(wide.config, height))) return abandoned;
   const hash = await wide.light.hashAt(wide, last).catch(() => undefined);
-  if (hash === undefined) warnUnconfirmed(`too few orderers confirm block ${last}`);
-  else if (hash !== toHex(tip)) return abandoned;
-  else if (wide.height > height) console.error(`The chain has ${wide.height} blocks by now.`);
+  if (hash === undefined) throw unconfirmedFailure(`too few orderers confirm block ${last}`);
+  if (hash !== toHex(tip)) return abandoned;
+  if (wide.height > height) console.error(`The chain has ${wide.height} blocks by now.`);
   return undefined;
+}
+
+/** During a change, one orderer has the new config a moment before the others. */
+async function settle(chain: ChainSurvey): Promise<ChainSurvey> {
+  if (chain.doubt === undefined) return chain;
+  const later = await chain.light.current().catch(() => undefined);
+  return later && describeShortage(later) === undefined ? { ...chain, ...later } : chain;
 }
 
 /** Among fewer than 2b+1 answers, liars could hide blocks. Then the audit goes on to the highest block that is valid. */
 async function surveyForAudit(urls: readonly string[], genesis: Uint8Array): Promise<ChainSurvey> {
-  const chain = await surveyChain(urls, genesis);
+  const chain = await surveyGiven(urls, genesis);
   const { answers, config, light } = chain;
   if (chain.undisputed === undefined)
     throw verificationFailure(describeRejected({ reason: 'unproven', why: chain.doubt! }));

@@ -5,8 +5,8 @@ import { existsSync } from 'node:fs';
 import { type CommandUnknownOpts, Option } from 'commander';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
+import { formatAddress } from '../../base/text.ts';
 import { confirmProblem } from '../../client/ask/rejections.ts';
-import { Client } from '../../client/client.ts';
 import { AbandonedBlockError } from '../../client/follow/abandoned-blocks.ts';
 import {
   hasUnknownOutcome,
@@ -16,7 +16,7 @@ import {
   ProblemError,
   ResponseError,
 } from '../../client/transport/request.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { NextConfig } from '../../ledger/config/config.ts';
 import { commonReason } from '../../ledger/verify/rejection.ts';
 import { describeInstalled, findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import {
@@ -33,7 +33,6 @@ import {
   ownCardFile,
 } from '../network/home.ts';
 import { errorCode } from '../terminal/file-errors.ts';
-import { printRestart } from '../terminal/output.ts';
 import { findOwnAnchor, findPass, readAnchorFile, trustedBytes } from './anchors.ts';
 
 /** The value of `--channel`. Undefined stands for the channel in the URLs, or else the first one. */
@@ -48,10 +47,11 @@ export function channelOption() {
   });
 }
 
-/** Gives the option `--channel` to a command, or else to each of its subcommands. */
-export function withChannelOption(command: CommandUnknownOpts): CommandUnknownOpts {
-  command.commands.forEach(withChannelOption);
-  return command.commands.length > 0 ? command : command.addOption(channelOption());
+/** Gives the options `--genesis` and `--channel` to a command, or else to each of its subcommands. */
+export function withChainOptions(command: CommandUnknownOpts): CommandUnknownOpts {
+  command.commands.forEach(withChainOptions);
+  if (command.commands.length > 0) return command;
+  return command.addOption(genesisOption()).addOption(channelOption());
 }
 
 /** The base URLs of the selected channel. Earlier versions serve only the first channel. */
@@ -64,7 +64,7 @@ export function ordererUrls(urls = networkUrls()): string[] {
   return urls.map((url) => channelUrl(url, isInUrls ? undefined : selectedChannel));
 }
 
-/** The URLs in `$VERBATIM_API`, separated by commas, else those of the pass or the network, else that of this machine. */
+/** The URLs in `$VERBATIM_API`, separated by commas, else those of the pass or the network, else those that this server knows. */
 export function networkUrls(): string[] {
   const urls = process.env['VERBATIM_API'];
   const addresses = urls?.split(',').filter((address) => address.trim() !== '') ?? [];
@@ -74,7 +74,7 @@ export function networkUrls(): string[] {
   const network = findNetwork();
   if (network) return network.orderers.map((id) => apiUrl(network, id));
   const installed = findInstalledConfig(networkHome());
-  if (installed) return [ownApiUrl(installed)];
+  if (installed) return findMemberUrls() ?? [ownApiUrl(installed)];
   if (existsSync(ownCardFile(networkHome())))
     throw new Failure(
       'configuration',
@@ -84,6 +84,34 @@ export function networkUrls(): string[] {
     'configuration',
     `There is no network in ${networkHome()}. Start one with \`npm start\`, or set VERBATIM_API to the URL of an orderer. ${lostNetworkAdvice}`,
   );
+}
+
+/** False if the user has chosen to rely on the given orderers, however few they are. */
+export const asksMembers = (): boolean => process.env['VERBATIM_ASK_MEMBERS'] !== 'false';
+
+/**
+ * The URLs of all orderers under a config, by default that of the anchor. The first is the member's own. Undefined unless
+ * this is a member's server whose commands are given no URLs.
+ */
+export function findMemberUrls(given?: NextConfig): string[] | undefined {
+  if (process.env['VERBATIM_API'] || !asksMembers() || findPass() || readNetwork())
+    return undefined;
+  const installed = findInstalledConfig(networkHome());
+  const config = installed && (given ?? findOwnAnchor(undefined));
+  if (!installed || config?.consortium === undefined) return undefined;
+  return [...new Set([ownApiUrl(installed), ...Object.values(otherUrls(config, installed.id))])];
+}
+
+/** The API URLs of all orderers but one, by consenter id. A connection by an orderer's key ignores the scheme. */
+export function otherUrls({ consenters }: NextConfig, ownId: number): Record<string, string> {
+  const entries = consenters
+    .filter(({ id }) => id !== ownId)
+    .map(({ id, addresses, host, port }) => [
+      id,
+      addresses?.api ?? `http://${formatAddress({ host, port })}`,
+    ]);
+  // A faulty member can list a host that no URL may have.
+  return Object.fromEntries(entries.filter(([, url]) => URL.canParse(String(url))));
 }
 
 /** The channel in the URLs of `$VERBATIM_API`, such as `localhost:9444/channels/trade`. */
@@ -120,34 +148,25 @@ export function parseUrl(text: string): string {
   );
 }
 
-/** Block 0 of the local network, unless a URL names another channel. */
-export const findDefaultGenesis = (): Uint8Array | undefined =>
-  channelInUrls() === undefined ? findLocalGenesis() : undefined;
+let genesisFileOfFlag: string | undefined;
 
-/** Creates a client. It fails at once if no orderer is running, but waits for orderers that restart later. */
-export function createClient(
-  urls: readonly string[],
-  genesis: Uint8Array | undefined,
-  { isFirstArchive = false } = {},
-): Client {
-  return new Client({
-    orderers: urls,
-    isFirstArchive,
-    firstRetryMs: 0,
-    onRestart: printRestart,
-    ...(genesis && { trust: { crypto: nodeCrypto, genesis } }),
+/** The value of `--genesis`. */
+export const selectedGenesisFile = (): string | undefined => genesisFileOfFlag;
+
+/** The option `--genesis`. It names the root of trust for all that the command reads and writes. */
+export function genesisOption() {
+  const about = "trusted block 0, or a trust anchor (default: the network's)";
+  return new Option('--genesis <file>', about).argParser((file: string) => {
+    genesisFileOfFlag = file;
+    return file;
   });
 }
-
-/** The option that names the root of trust. */
-export const genesisOption = () =>
-  new Option('--genesis <file>', "trusted block 0, or a trust anchor (default: the network's)");
 
 /**
  * Reads block 0 or an anchor from the file, else from the local network. Never fetched from an orderer, because
  * all verification is based on it.
  */
-export function readTrustedGenesis(file?: string): Uint8Array {
+export function readTrustedGenesis(file = genesisFileOfFlag): Uint8Array {
   const genesis = file === undefined ? findLocalGenesis() : trustedBytes(readAnchorFile(file));
   if (genesis) return genesis;
   const [home, name] = [networkHome(), selectedChannel];
@@ -210,12 +229,14 @@ function explainRequestError(error: unknown): unknown {
     if (inner instanceof ProblemError)
       return new Failure(
         'unreachable',
-        `Too few orderers confirm this answer of one: ${inner.message} (${inner.code}) ${startAdvice()}`,
+        `Too few orderers confirm this answer of one: ${inner.message} (${inner.code}) ${startAdvice()} ${survivorAdvice}`,
       );
     if (inner instanceof ResponseError) {
       const reason = commonReason(error.errors);
       const cause = reason ? `${inner.message} (${reason})` : inner.message;
-      return new Failure('unreachable', `No orderer returned a valid response: ${cause}.`);
+      const isOutage = error.errors.some((each) => each instanceof TypeError);
+      const advice = isOutage ? ` ${startAdvice()} ${survivorAdvice}` : '';
+      return new Failure('unreachable', `No orderer returned a valid response: ${cause}.${advice}`);
     }
     if (isTlsFailure(inner)) {
       return new Failure(
@@ -229,6 +250,18 @@ function explainRequestError(error: unknown): unknown {
     );
   }
   return error;
+}
+
+const survivorAdvice =
+  'To read from one orderer and take its word, name only its URL in VERBATIM_API, and set VERBATIM_ASK_MEMBERS=false.';
+
+/** For a result that too few orderers confirm. */
+export function unconfirmedFailure(why: string): Failure {
+  const naming = process.env['VERBATIM_API'] ? 'Name all orderers in VERBATIM_API. ' : '';
+  return new Failure(
+    'unreachable',
+    `The chain may be outdated or abandoned: ${why}. ${naming}\`verbatim status\` says which are down. ${survivorAdvice}`,
+  );
 }
 
 /** How to start orderers that do not respond. */

@@ -8,7 +8,7 @@ import { readPemFile } from '../../orderer/files/text-file.ts';
 import { defaultMsp } from '../network/card-file.ts';
 import { keyFile, networkHome } from '../network/home.ts';
 import { type FlagsOf, integerParser } from '../terminal/output.ts';
-import { findProblem, readTrustedGenesis } from './connection.ts';
+import { findProblem } from './connection.ts';
 import { loadMspIdentity } from './envelopes.ts';
 import { openClient } from './readers.ts';
 
@@ -44,7 +44,7 @@ const keyOptions = () =>
       ).conflicts(['key', 'mspFolder', 'msp', 'line']),
     );
 
-type KeyFlags = FlagsOf<typeof keyOptions> & { readonly genesis?: string };
+type KeyFlags = FlagsOf<typeof keyOptions>;
 
 /** `command` has the ID as its first argument. Its action then gets the ID that is proved to belong to the key. */
 export function withKeyLookUp(command: CommandUnknownOpts): CommandUnknownOpts {
@@ -64,9 +64,9 @@ export function withKeyLookUp(command: CommandUnknownOpts): CommandUnknownOpts {
 }
 
 async function findId(idempotencyKey: string, flags: KeyFlags): Promise<string> {
-  const { line, index, genesis, client: name } = flags;
+  const { line, index, client: name } = flags;
   const signer = await chooseSigner(flags);
-  const client = await openClient(genesis === undefined ? undefined : readTrustedGenesis(genesis));
+  const client = await openClient();
   try {
     return (await client.findByKey({ idempotencyKey, line, index, ...signer })).id;
   } catch (error) {

@@ -1,92 +1,157 @@
-/** Decides at which orderers commands and gateways read the chain. */
-import type { Client } from '../../client/client.ts';
-import { rootOf } from '../../client/light/configs.ts';
+/** Decides at which orderers commands and gateways read the chain, and opens their clients. */
+import { Client } from '../../client/client.ts';
+import { rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { Evidence } from '../../ledger/verify/evidence.ts';
+import { printRestart } from '../terminal/output.ts';
 import { trustedBytes } from './anchors.ts';
 import {
   addMemberUrls,
-  findLocalRoot,
-  findRoot,
+  describeShortage,
   hasEnoughUrls,
-  isAccessDenied,
-  surveyChain,
-  warnUnconfirmed,
+  surveyGiven,
   widenSurvey,
 } from './chain-survey.ts';
-import { createClient, findDefaultGenesis, findProblem, ordererUrls } from './connection.ts';
+import {
+  asksMembers,
+  findMemberUrls,
+  findProblem,
+  ordererUrls,
+  unconfirmedFailure,
+} from './connection.ts';
 import { urlsOf } from './responders.ts';
+import {
+  fetchWithinChain,
+  findLocalRoot,
+  findRoot,
+  isAccessDenied,
+  refuseOtherChain,
+} from './trusted-root.ts';
 
 /** A firewall that drops the requests to the other members delays each command by this time. */
 const memberTimeoutMs = 1_000;
 
+/** The client fails at once if no orderer is running, but waits for orderers that restart later. */
+export function createClient(
+  urls: readonly string[],
+  root: VerifiedConfig | undefined,
+  { isFirstArchive = false } = {},
+): Client {
+  return new Client({
+    orderers: urls,
+    isFirstArchive,
+    firstRetryMs: 0,
+    onRestart: printRestart,
+    ...(root && {
+      trust: { crypto: nodeCrypto, genesis: trustedBytes(root) },
+      fetch: fetchWithinChain(root),
+    }),
+  });
+}
+
+/** `shortage`: why these orderers may all be liars. */
+type Orderers = {
+  readonly urls: readonly string[];
+  readonly config: VerifiedConfig;
+  readonly shortage?: string | undefined;
+};
+
 /**
- * The given URLs, and if all of them may be those of liars, also those of the members that show a valid chain. Prints a
- * warning if these are still too few. Throws if no given URL shows a valid chain, because a liar could do that on purpose.
+ * The given URLs, and if all of them may be those of liars, also those of the members that show a valid chain. Throws if no
+ * given URL shows a valid chain, because a liar could do that on purpose.
  */
-async function findOrderers(given: readonly string[], genesis: Uint8Array, timeoutMs?: number) {
-  const config = rootOf(nodeCrypto, genesis);
-  const areEnough = new Set(given).size > 1 && hasEnoughUrls({ urls: given, config });
-  if (areEnough || process.env['VERBATIM_ASK_MEMBERS'] === 'false') return { urls: given, config };
-  const wide = await widenSurvey(await surveyChain(given, genesis), timeoutMs);
-  if (wide.doubt !== undefined) warnUnconfirmed(wide.doubt);
+async function findOrderers(
+  given: readonly string[],
+  root: VerifiedConfig,
+  timeoutMs?: number,
+): Promise<Orderers> {
+  const areEnough = new Set(given).size > 1 && hasEnoughUrls({ urls: given, config: root });
+  if (areEnough || !asksMembers()) return { urls: await updateUrls(given, root), config: root };
+  const first = await surveyGiven(given, trustedBytes(root));
+  const wide = await widenSurvey(first, timeoutMs);
   const urls = [...new Set([...given, ...wide.answers.map(({ source }) => source.url)])];
-  return { urls, config: wide.config };
+  const shortage = hasEnoughUrls(first) ? undefined : describeShortage(wide);
+  return { urls, config: wide.config, shortage };
 }
 
-/** A gateway must also start while its orderer is down. Then it asks the members that block 0 names. */
-export async function findGatewayOrderers(given: readonly string[], genesis: Uint8Array) {
-  const { urls, config } = await findOrderers(given, genesis).catch(async () => {
-    warnUnconfirmed('no orderer in VERBATIM_API has shown its config');
-    const config = rootOf(nodeCrypto, genesis);
-    return { urls: await addMemberUrls({ urls: given, config, answers: [] }), config };
-  });
-  if (urls.length === given.length) return urls;
+/** The addresses in the anchor of a member's server may have changed since. */
+async function updateUrls(given: readonly string[], root: VerifiedConfig) {
+  if (findMemberUrls(root) === undefined) return given;
+  return (await surveyGiven(given, trustedBytes(root)).catch(() => undefined))?.urls ?? given;
+}
+
+/** A gateway must also start while its orderers are down. It then gets the addresses in the config, and waits for them. */
+export async function findGatewayOrderers(
+  given: readonly string[],
+  genesis: Uint8Array,
+): Promise<readonly string[]> {
+  const root = rootOf(nodeCrypto, genesis);
+  await refuseOtherChain(given, root);
+  const { urls, config, shortage } = await findOrderers(given, root).catch(async () => ({
+    urls: await addMemberUrls({ urls: given, config: root, answers: [] }),
+    config: root,
+    shortage: 'no orderer in VERBATIM_API has shown its config',
+  }));
+  if (shortage === undefined && (urls.length === given.length || findMemberUrls(root))) return urls;
   // A member that is silent now can later stand in for an added one. But it may be behind a firewall, so it is
-  // added only if the gateway can do without it.
+  // added only if the gateway can do without it, or has too few anyway.
   const listed = config.consenters.flatMap((member) => urlsOf(member, [], config, given[0]));
-  const areEnough = hasEnoughUrls({ urls, config }) && urls.every((url) => listed.includes(url));
-  return areEnough ? [...new Set([...urls, ...listed])] : urls;
+  const areListed = urls.every((url) => listed.includes(url));
+  if (hasEnoughUrls({ urls, config }) && !areListed) return urls;
+  const all = [...new Set([...urls, ...listed])];
+  if (shortage === undefined) return all;
+  if (!hasEnoughUrls({ urls: all, config })) throw unconfirmedFailure(shortage);
+  console.error(`The orderers at ${all.join(', ')} must confirm the chain: ${shortage}.`);
+  return all;
 }
 
-/** A client that verifies what it reads. Without a trusted block 0, it also accepts that of another network. */
-export async function openClient(trusted?: Uint8Array): Promise<Client> {
-  const { given, urls, genesis } = await findSources(trusted);
-  return createClient(urls, genesis, { isFirstArchive: new Set(given).size === 1 });
+/** `isLocal`: it is from this machine, and not from the orderers. */
+async function chooseRoot(urls: readonly string[], trusted?: Uint8Array) {
+  const local = trusted ? rootOf(nodeCrypto, trusted) : findLocalRoot(urls);
+  if (local) await refuseOtherChain(urls, local);
+  return { root: local ?? (await findRoot(urls)), isLocal: local !== undefined };
 }
 
-async function findSources(trusted?: Uint8Array) {
-  const given = ordererUrls();
-  const { genesis, isTrusted } = trusted
-    ? { genesis: trusted, isTrusted: true }
-    : await findGenesis(given);
+type Chosen = Awaited<ReturnType<typeof chooseRoot>>;
+
+/** Throws unless they are enough to include a correct one. */
+async function findWitnesses(given: readonly string[], { root, isLocal }: Chosen) {
   // Whoever has chosen block 0 has also chosen the addresses of the members, so they get no request.
-  const urls = isTrusted ? (await findOrderers(given, genesis, memberTimeoutMs)).urls : given;
-  return { given, urls, genesis };
+  if (!isLocal) return given;
+  const { urls, shortage } = await findOrderers(given, root, memberTimeoutMs);
+  if (shortage !== undefined) throw unconfirmedFailure(shortage);
+  return urls;
 }
 
-/** For receipts and proofs, which must be of the local network if there is one. */
-export const openProvingClient = (): Promise<Client> => openClient(findDefaultGenesis());
+/** A client that verifies what it reads. `trusted`: by default the block 0 of this machine, or else that of the orderers. */
+export async function openClient(trusted?: Uint8Array, given = ordererUrls()): Promise<Client> {
+  const chosen = await chooseRoot(given, trusted);
+  const urls = await findWitnesses(given, chosen);
+  return createClient(urls, chosen.root, { isFirstArchive: new Set(given).size === 1 });
+}
 
-/** Evidence verifies by itself, and is needed most when the orderers show no valid chain. */
-export const openEvidenceClient = (): Promise<Client> =>
-  openClient().catch(() => {
-    const client = createClient(ordererUrls(), undefined);
-    console.error(
-      'The other orderers are not known, so only the given ones are asked for evidence.',
-    );
-    return client;
+/** Evidence verifies by itself, and is needed most when the orderers show no valid chain. That there is none needs witnesses. */
+export async function readEvidence(): Promise<Evidence[]> {
+  const given = ordererUrls();
+  const chosen = await chooseRoot(given);
+  const readAt = (urls: readonly string[]) => createClient(urls, chosen.root).evidence();
+  return findWitnesses(given, chosen).then(readAt, async (error) => {
+    const found = await readAt(given);
+    if (found.length === 0) throw error;
+    return found;
   });
+}
 
 /**
  * It uses only the given orderers, because no outdated or abandoned chain has a new envelope. It can do without any
  * block 0, because a listed writer needs no right to read.
  */
 export async function openSubmittingClient(): Promise<Client> {
-  const urls = ordererUrls();
-  const found = await findGenesis(urls).catch((error) => {
+  const given = ordererUrls();
+  const chosen = await chooseRoot(given).catch((error) => {
     if (!(error instanceof AggregateError)) throw error;
   });
-  return createClient(urls, found?.genesis);
+  return createClient(chosen ? await updateUrls(given, chosen.root) : given, chosen?.root);
 }
 
 const widerClients = new WeakMap<Client, Promise<Client | undefined>>();
@@ -94,10 +159,12 @@ const widerClients = new WeakMap<Client, Promise<Client | undefined>>();
 /** For a submitting client: one that also asks the other members, if the given orderers are too few. */
 export function findWiderClient(client: Client): Promise<Client | undefined> {
   const open = async () => {
-    const { given, urls, genesis } = await findSources();
-    return urls.length > given.length ? createClient(urls, genesis) : undefined;
+    const given = ordererUrls();
+    const chosen = await chooseRoot(given);
+    const urls = await findWitnesses(given, chosen);
+    return urls.length > given.length ? createClient(urls, chosen.root) : undefined;
   };
-  // A listed writer may lack the right to read. Its client has then proved no block, and has said so.
+  // A listed writer may lack the right to read, and then finds no further orderer.
   const isClosed = (error: unknown) => isAccessDenied(findProblem(error));
   const wider =
     widerClients.get(client) ??
@@ -105,18 +172,4 @@ export function findWiderClient(client: Client): Promise<Client | undefined> {
   widerClients.set(client, wider);
   wider.catch(() => widerClients.delete(client));
   return wider;
-}
-
-async function findGenesis(urls: readonly string[]) {
-  const { local } = findLocalRoot(urls);
-  const root = await findRoot(urls).catch((error) => {
-    if (local === undefined || !(error instanceof AggregateError)) throw error;
-    return local;
-  });
-  const isTrusted = root.history === local?.history;
-  if (local && !isTrusted && new Set(urls).size === 1)
-    console.error(
-      `${urls[0]} has another block 0 than this machine, so its answers are not proved.`,
-    );
-  return { genesis: trustedBytes(root), isTrusted };
 }

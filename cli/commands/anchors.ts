@@ -28,10 +28,9 @@ export const getAnchor = defineCommand(
   'print the config in force as a trust anchor, which takes the place of block 0',
   'verbatim get anchor > main.anchor',
 )
-  .addOption(genesisOption())
   .option('--block <number>', 'the config after this block', parseWholeNumber)
-  .action(async ({ genesis, block = Number.POSITIVE_INFINITY }) => {
-    const survey = await confirmChain(ordererUrls(), { genesis: readTrustedGenesis(genesis) });
+  .action(async ({ block = Number.POSITIVE_INFINITY }) => {
+    const survey = await confirmChain(ordererUrls(), { genesis: readTrustedGenesis() });
     const config = configAt(survey.config, block + 1);
     printData(encodeAnchor(config));
     console.error(describeAnchor(config));

@@ -4,6 +4,7 @@ import { formatPosition } from '../../api/formats/positions.ts';
 import { findJson, tidyLines } from '../../base/mailed-text.ts';
 import { fromBase64, toHex } from '../../base/text.ts';
 import type { Client } from '../../client/client.ts';
+import { rootOf } from '../../client/light/configs.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { ed25519Pem } from '../../ledger/public-key.ts';
@@ -16,16 +17,9 @@ import { parsePolicy, policyBytesMax } from '../../proofs/policy.ts';
 import { proofBytesMax, verifyProof } from '../../proofs/proof.ts';
 import { isMeantAsProof } from '../../proofs/saved-text.ts';
 import { verificationFailure } from '../client/block-source.ts';
-import { warnUnconfirmed } from '../client/chain-survey.ts';
-import {
-  createClient,
-  genesisOption,
-  ordererUrls,
-  parseUrl,
-  readTrustedGenesis,
-} from '../client/connection.ts';
+import { ordererUrls, parseUrl, readTrustedGenesis } from '../client/connection.ts';
 import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
-import { openClient, openProvingClient } from '../client/readers.ts';
+import { createClient, openClient } from '../client/readers.ts';
 import {
   parseSavedJson,
   receiptBytesMax,
@@ -34,7 +28,6 @@ import {
   type SavedFiles,
 } from '../client/saved-files.ts';
 import {
-  type CommandTexts,
   defineCommand,
   parseWholeNumber,
   printData,
@@ -42,24 +35,19 @@ import {
   printRestarts,
 } from '../terminal/output.ts';
 
-const getCommand = (...texts: CommandTexts) => defineCommand(...texts).addOption(genesisOption());
-
-const clientFor = async (file: string | undefined) =>
-  file === undefined ? openProvingClient() : openClient(readTrustedGenesis(file));
-
-export const getProof = getCommand(
+export const getProof = defineCommand(
   'proof',
   'print the proof of one transaction, which discloses no other one',
   'verbatim get proof 5f0c… > event.tlog-proof',
 )
   .argument('<id>')
   .option('--without-envelope', 'include only its hash, for parsers whose lines end at 64 KiB')
-  .action(async (id, { genesis, withoutEnvelope }) => {
-    const client = await clientFor(genesis);
+  .action(async (id, { withoutEnvelope }) => {
+    const client = await openClient();
     printData(await client.proof(id, { envelope: !withoutEnvelope }));
   });
 
-export const getCheckpoint = getCommand(
+export const getCheckpoint = defineCommand(
   'checkpoint',
   'print a log checkpoint: the size and root of the log, cosigned by a quorum; later chains must extend it',
   'verbatim get checkpoint > monday',
@@ -70,17 +58,17 @@ export const getCheckpoint = getCommand(
     'print it as a request to an outside witness, whose last log checkpoint has this size',
     parseWholeNumber,
   )
-  .action(async ({ genesis, forWitness }) => {
-    if (forWitness === undefined) return printData(await (await clientFor(genesis)).checkpoint());
+  .action(async ({ forWitness }) => {
+    if (forWitness === undefined) return printData(await (await openClient()).checkpoint());
     // A witness keeps a false checkpoint for ever, so the orderers must not choose block 0.
-    const client = await openClient(readTrustedGenesis(genesis));
+    const client = await openClient(readTrustedGenesis());
     const request = await client.witnessRequest(forWitness).catch((error) => {
       throw error instanceof RangeError ? verificationFailure(error.message) : error;
     });
     printData(request);
   });
 
-export const getPolicy = getCommand(
+export const getPolicy = defineCommand(
   'policy',
   'print the keys and the quorum that verify proofs, derived from block 0 and the configs',
   'verbatim get policy > policy',
@@ -96,13 +84,13 @@ export const getPolicy = getCommand(
       'the policy under which this proof or log checkpoint is valid',
     ).conflicts('block'),
   )
-  .action(({ genesis, block, for: file }) =>
+  .action(({ block, for: file }) =>
     reportingRejection(async (saved) => {
       const text =
         file === undefined
           ? undefined
           : await saved.readText(['proof', 'checkpoint'], file, proofBytesMax);
-      const client = await openClient(readTrustedGenesis(genesis));
+      const client = await openClient(readTrustedGenesis());
       const reading = text === undefined ? client.policy(block) : client.policyFor(text);
       const policy = await reading.catch((error) => {
         throw error instanceof RangeError ? new Rejection('unproven', error.message) : error;
@@ -154,7 +142,7 @@ async function readEnvelope(saved: SavedFiles, file: string): Promise<Uint8Array
 }
 
 type SinceOptions = {
-  /** The address of the only orderer to ask. */
+  /** The address of an orderer whose own copy must have it, too. */
   readonly from?: string | undefined;
   /** The file of the policy that was kept with a checkpoint or a proof. */
   readonly policy?: string | undefined;
@@ -171,25 +159,29 @@ export async function verifySince(
   const text = await saved.readText(['checkpoint', 'proof', 'receipt'], file, receiptBytesMax);
   const policy =
     options.policy && (await saved.readText(['policy'], options.policy, policyBytesMax));
-  const client =
-    from === undefined
-      ? await openClient(genesis)
-      : createClient(ordererUrls([parseUrl(from)]), genesis);
-  if (/^\s*\{\s*"/.test(text) || findJson(text)?.includes('"genesisHash"')) {
-    if (text.length <= proofBytesMax && isMeantAsProof(text))
-      throw new Rejection('damaged', 'the file has a proof and a receipt: save each by itself');
-    await verifyKeptReceipt(client, parseSavedJson(text), genesis);
-  } else {
-    const verdict = requireOk(await client.verifySince(text, policy));
-    const { earlierSize, size, place } = verdict;
-    console.log(
-      place
-        ? `The chain has the transaction of the proof, in block ${place.block} at index ${place.index}.`
-        : `The chain extends the checkpoint: it had ${earlierSize} transactions, and has ${size}.`,
-    );
-    printRestarts(verdict);
-  }
-  if (from !== undefined) warnUnconfirmed('no other orderer was asked');
+  const isReceipt = /^\s*\{\s*"/.test(text) || findJson(text)?.includes('"genesisHash"');
+  if (isReceipt && text.length <= proofBytesMax && isMeantAsProof(text))
+    throw new Rejection('damaged', 'the file has a proof and a receipt: save each by itself');
+  const verifyAt = (client: Client) =>
+    isReceipt
+      ? verifyKeptReceipt(client, parseSavedJson(text), genesis)
+      : verifyKeptText(client, text, policy);
+  const urls = ordererUrls(from === undefined ? undefined : [parseUrl(from)]);
+  // The chain of that one orderer may be abandoned, so the others are asked as well.
+  const confirming = await openClient(genesis, urls);
+  if (from !== undefined) await verifyAt(createClient(urls, rootOf(nodeCrypto, genesis)));
+  const { sentence, ...restarted } = await verifyAt(confirming);
+  console.log(sentence);
+  printRestarts(restarted);
+}
+
+async function verifyKeptText(client: Client, text: string, policy: string | undefined) {
+  const verdict = requireOk(await client.verifySince(text, policy));
+  const { earlierSize, size, place } = verdict;
+  const sentence = place
+    ? `The chain has the transaction of the proof, in block ${place.block} at index ${place.index}.`
+    : `The chain extends the checkpoint: it had ${earlierSize} transactions, and has ${size}.`;
+  return { sentence, ...restartsOf(verdict) };
 }
 
 async function verifyKeptReceipt(client: Client, receipt: unknown, genesis: Uint8Array) {
@@ -204,6 +196,6 @@ async function verifyKeptReceipt(client: Client, receipt: unknown, genesis: Uint
     requireOk(verifyReceipt(nodeCrypto, receipt, today.anchor));
     throw new Rejection('replaced', `history was replaced: the chain lacks block ${block}`);
   }
-  console.log(`The chain has the transaction of the receipt, in block ${block} at index ${index}.`);
-  printRestarts(today);
+  const sentence = `The chain has the transaction of the receipt, in block ${block} at index ${index}.`;
+  return { sentence, ...restartsOf(today) };
 }

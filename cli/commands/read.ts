@@ -6,10 +6,10 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
-import { genesisOption, readTrustedGenesis, withChannelOption } from '../client/connection.ts';
+import { readTrustedGenesis, withChainOptions } from '../client/connection.ts';
 import { withKeyLookUp } from '../client/key-look-up.ts';
 import { PositionFile } from '../client/position-file.ts';
-import { openClient, openEvidenceClient, openProvingClient } from '../client/readers.ts';
+import { openClient, readEvidence } from '../client/readers.ts';
 import { flushOutput } from '../terminal/flush.ts';
 import {
   defineCommand,
@@ -118,7 +118,7 @@ const getReceipt = defineCommand(
 )
   .argument('<id>')
   .action(async (id) => {
-    const receipt = await (await openProvingClient()).receipt(id);
+    const receipt = await (await openClient()).receipt(id);
     printJson(receipt);
     const others = receipt.inclusion.envelopes.length - 1;
     const disclosed = `${others === 0 ? 'no' : others} other transaction${others === 1 ? '' : 's'}`;
@@ -131,17 +131,13 @@ const getEvidence = defineCommand(
   'evidence',
   'print proof of orderers that signed contradictory messages; usually none',
   'verbatim get evidence | verbatim verify evidence',
-).action(async () => printJson(await (await openEvidenceClient()).evidence()));
+).action(async () => printJson(await readEvidence()));
 
 const getGenesis = defineCommand(
   'genesis',
   'print the hash of block 0 from its file, for the verification in the dashboard',
   'verbatim get genesis',
-)
-  .addOption(genesisOption())
-  .action(({ genesis }) =>
-    console.log(toHex(readAnchor(nodeCrypto, readTrustedGenesis(genesis)).genesis.hash)),
-  );
+).action(() => console.log(toHex(readAnchor(nodeCrypto, readTrustedGenesis()).genesis.hash)));
 
 const get = defineCommand(
   'get',
@@ -208,4 +204,4 @@ function formatBlock({ number, time, kind, count, hash }: BlockJson): string {
   return `${number.padStart(8)}  ${(time ?? '').padEnd(24)}  ${content.padEnd(18)}  ${hash.slice(0, 16)}`;
 }
 
-export const commands = [get, tail].map(withChannelOption);
+export const commands = [get, tail].map(withChainOptions);

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
 import { exitCodes, Failure } from '../../base/failure.ts';
-import { ordererUrls, withChannelOption } from '../client/connection.ts';
+import { ordererUrls, withChainOptions } from '../client/connection.ts';
 import { findExpiredCertificate } from '../client/expired-certificates.ts';
 import { formatFinding, isOrdering } from '../status/diagnosis.ts';
 import { describeGovernance, printHistory } from '../status/governance.ts';
@@ -63,4 +63,4 @@ const status = defineCommand(
     } while (watch);
   });
 
-export const commands = [withChannelOption(status)];
+export const commands = [withChainOptions(status)];

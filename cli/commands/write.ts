@@ -5,6 +5,7 @@ import { exitCodes, Failure } from '../../base/failure.ts';
 import { toBase64 } from '../../base/text.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
+import { genesisOption } from '../client/connection.ts';
 import {
   createSigner,
   describeInput,
@@ -160,4 +161,4 @@ function printResult(
     process.exitCode ??= exitCodes.timeout;
 }
 
-export const commands = [keygen, sign, submit];
+export const commands = [keygen, sign, submit.addOption(genesisOption())];

@@ -7,7 +7,7 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { surveyNetwork } from '../channel/administration.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { genesisOf } from '../client/anchors.ts';
-import { confirmChain, warnUnconfirmed } from '../client/chain-survey.ts';
+import { confirmChain } from '../client/chain-survey.ts';
 import { networkUrls } from '../client/connection.ts';
 import { channelUrls } from '../network/home.ts';
 import { nonceFor } from './chains.ts';
@@ -44,7 +44,8 @@ export async function fetchConfigs(
 
 async function fetchConfig(urls: readonly string[]): Promise<VerifiedConfig> {
   const { config, doubt } = await confirmChain(urls).catch(() => confirmChain(urls, surveyOptions));
-  if (doubt !== undefined) warnUnconfirmed(doubt);
+  if (doubt !== undefined)
+    console.error(`The proposal will be refused if the config is outdated: ${doubt}.`);
   return config;
 }
 

@@ -13,8 +13,9 @@ import { formatIntroduction, introductionFile } from '../../orderer/files/introd
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { inEach } from '../channel/config-change.ts';
 import { findOwnAnchor, saveOwnAnchor, trustedBytes } from '../client/anchors.ts';
-import { isAccessDenied } from '../client/chain-survey.ts';
+import { otherUrls } from '../client/connection.ts';
 import { useOrdererKey } from '../client/credentials.ts';
+import { isAccessDenied } from '../client/trusted-root.ts';
 import { hasKey, useNextKey, writeDurably } from '../machine/durable-files.ts';
 import { listOrdererFolders, ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { fetchTip, restChain } from '../members/consenter-change.ts';
@@ -38,7 +39,6 @@ import {
   adoptAddresses,
   fetchOwnState,
   forgetOwner,
-  otherUrls,
   provideCredentials,
   runOrderer,
 } from './own-orderer.ts';

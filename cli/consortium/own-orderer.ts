@@ -7,8 +7,6 @@ import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { roles } from '../../api/access/roles.ts';
 import { attempt } from '../../base/attempt.ts';
-import { formatAddress } from '../../base/text.ts';
-import type { NextConfig } from '../../ledger/config/config.ts';
 import { readKeyPair } from '../../orderer/files/tls-files.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { useCredentialsOf } from '../client/credentials.ts';
@@ -24,18 +22,6 @@ import { fetchChannelState } from '../network/orderers.ts';
 import { type OrdererState, waitForState } from '../supervisor/orderer-state.ts';
 import { apiAddressOf, type OwnPart, ownSettings, tlsFiles } from './install.ts';
 import { findExitReason, startOrderer, stopOrderer } from './service.ts';
-
-/** The API URLs of all orderers but one, by consenter id. A connection by an orderer's key ignores the scheme. */
-export function otherUrls({ consenters }: NextConfig, ownId: number): Record<string, string> {
-  const entries = consenters
-    .filter(({ id }) => id !== ownId)
-    .map(({ id, addresses, host, port }) => [
-      id,
-      addresses?.api ?? `http://${formatAddress({ host, port })}`,
-    ]);
-  // A faulty member can list a host that no URL may have.
-  return Object.fromEntries(entries.filter(([, url]) => URL.canParse(String(url))));
-}
 
 /** Creates the token and the certificate, unless they exist. Later requests of this process use them. */
 export async function provideCredentials(folder: string, part: OwnPart): Promise<void> {

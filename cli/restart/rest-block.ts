@@ -21,7 +21,8 @@ import {
   withPresentCounters,
 } from '../channel/counters.ts';
 import { genesisHashOf } from '../client/anchors.ts';
-import { findRoot } from '../client/chain-survey.ts';
+import { noteChainRead } from '../client/chain-survey.ts';
+import { findRoot } from '../client/trusted-root.ts';
 import { replaceMember } from '../members/consenter-change.ts';
 import { restLine } from './rest-line.ts';
 import { SignedRestart } from './signed-restart.ts';
@@ -41,6 +42,8 @@ export async function openChannelRestart(
   // The retries of clients keep the orderers of a stopped channel busy. So the orderers get as much time for this
   // request as for the later requests for their state.
   const root = await findRoot(urls, stepTimeoutMs.state);
+  // A chain restart has its own rules for how many orderers must be left.
+  noteChainRead(root);
   const signers = loadAdministratorKeys(adminKey);
   const contacts = urls.map((url) => new Contact(restLine(url, signers[0]!), thisMachine, signers));
   const record = new SignedRestart(home, name);

@@ -1,7 +1,7 @@
 /** The requests of a restart to a REST orderer. */
 import { toBase64, toHex } from '../../base/text.ts';
-import { Client } from '../../client/client.ts';
 import { ProblemError, readBody, request } from '../../client/transport/request.ts';
+import { fetchStoredBlock } from '../../client/transport/stored-blocks.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
 import { approveRestart } from '../../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -50,7 +50,7 @@ async function askEarlierVersion(
 ): Promise<Answer> {
   const route = `${url}/v1/restart`;
   const fetchBlock = (at: number) =>
-    new Client({ orderers: [url], firstRetryMs: 0 }).blockBytes(at);
+    fetchStoredBlock(`${url}/v1`, at, AbortSignal.timeout(stepTimeoutMs.other));
   const fetchChallenge = async () => Buffer.from((await fetchState(url)).challenge, 'hex');
   switch (kind) {
     case 'state':

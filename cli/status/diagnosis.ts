@@ -65,6 +65,10 @@ export const causes: Readonly<Record<string, Cause>> = {
       );
     },
   },
+  'other network': {
+    text: 'has an address at which another network answers',
+    step: 'stop the orderer of that network, and start this one',
+  },
   'not joined': { text: 'has not joined the channel', step: ({ site }) => startLocal(site) },
   outdated: {
     text: 'cannot take part, because an earlier version does not know a setting of the channel',
@@ -136,7 +140,7 @@ const nonVoting = causeNames.slice(1, causeNames.indexOf('disk'));
 /** The other orderers show these as soon as too few vote. */
 const consequences = ['quorum', 'start', 'lag', 'agreement', 'progress'];
 /** The command has not heard these orderers. */
-const unheard = ['expired', 'unreachable', 'not asked'];
+const unheard = ['expired', 'unreachable', 'other network', 'not asked'];
 
 /** Undefined if the orderer is ready. */
 function causeOf({ failures }: Report): string | undefined {

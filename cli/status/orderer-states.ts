@@ -2,9 +2,11 @@
 import type { ClusterJson, HealthJson, MemberJson } from '../../api/formats/json-types.ts';
 import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { trustedBytes } from '../client/anchors.ts';
 import { type ChainSurvey, surveyGiven, widenSurvey } from '../client/chain-survey.ts';
 import { findExpiredCertificate } from '../client/expired-certificates.ts';
 import { findResponders, type Responder, urlsOf } from '../client/responders.ts';
+import { findLocalRoot, hasOtherChain, refuseOtherChain } from '../client/trusted-root.ts';
 import { fetchCluster, fetchHealth, fetchJson, notReadyReasons } from '../network/health.ts';
 import { inChannelOf } from '../network/home.ts';
 import type { Providers } from '../supervisor/orderer-state.ts';
@@ -56,13 +58,13 @@ export type ReachableOrderer = Pick<
 
 /**
  * `lag`: number of blocks behind the height that b+1 orderers report. `not asked`: it is connected to
- * the others, of which too few name its URL, as with Fabric.
+ * the others, of which too few name its URL, as with Fabric. `other network`: an orderer with another block 0 has its address.
  */
 export type OrdererStatus =
   | (ReachableOrderer & { readonly lag: string })
   | {
       readonly id: number;
-      readonly readiness: 'unreachable' | 'not asked';
+      readonly readiness: 'unreachable' | 'not asked' | 'other network';
       /** Set if an expired certificate is the cause. */
       readonly why?: string;
     };
@@ -82,14 +84,21 @@ export type NetworkStatus = {
   readonly witnessCount: number;
 };
 
-/** Queries the orderers at these URLs, and the other members. Throws if none of them responds. */
+/** Queries the orderers at these URLs, and the other members. Throws if none of them responds, or only another network. */
 export async function fetchNetworkStatus(urls: readonly string[]): Promise<NetworkStatus> {
-  await Promise.any(urls.map((url) => fetchCluster(url)));
+  const local = findLocalRoot(urls);
+  await Promise.all([
+    Promise.any(urls.map((url) => fetchCluster(url))),
+    local && refuseOtherChain(urls, local),
+  ]);
   // The status is needed most when something is broken, so it does without a config if it must.
-  const found = await surveyGiven(urls).then(widenSurvey, ({ message }: Error) => ({
-    config: undefined,
-    doubt: message,
-  }));
+  const found = await surveyGiven(urls, local && trustedBytes(local)).then(
+    widenSurvey,
+    ({ message }: Error) => ({
+      config: undefined,
+      doubt: message,
+    }),
+  );
   const { config, doubt } = found;
   const askUnverified = (url: string) =>
     fetchCluster(url).then(
@@ -97,9 +106,18 @@ export async function fetchNetworkStatus(urls: readonly string[]): Promise<Netwo
       () => [],
     );
   // An orderer whose version is too old for a hardened channel is shown, too.
-  const responders = config
+  const candidates = config
     ? await findResponders(urls, config, false)
     : (await Promise.all(urls.map(askUnverified))).flat();
+  const isForeign = await Promise.all(
+    candidates.map(({ url }) => {
+      if (found.config === undefined) return local !== undefined && hasOtherChain(url, local);
+      return (
+        !found.answers.some(({ source }) => source.url === url) && hasOtherChain(url, found.root)
+      );
+    }),
+  );
+  const responders = candidates.filter((_, row) => !isForeign[row]);
   const answers = new Map<number, { readonly url: string; readonly health: HealthJson }>();
   const fetchStatus = async (responder: Responder) => {
     const health = await fetchHealth(responder.url);
@@ -121,6 +139,7 @@ export async function fetchNetworkStatus(urls: readonly string[]): Promise<Netwo
     const orderer = reachable.find((state) => state.id === id);
     if (orderer) return { ...orderer, lag: String(Math.max(0, height - Number(orderer.height))) };
     if (responders.some((each) => each.id === id)) return { id, readiness: 'unreachable' };
+    if (candidates.some((each) => each.id === id)) return { id, readiness: 'other network' };
     const asked = config ? urlsOf(config.consenters[row]!, responders, config) : [];
     const elsewhere = responders.filter(({ cluster }) => {
       const { connected, endpoint } = cluster.members.find((member) => member.id === id) ?? {};

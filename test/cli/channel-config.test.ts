@@ -20,7 +20,7 @@ t.test(
     const { url, port } = await startTestApi(t);
     const genuine = await port.main.block(0);
     if (!('bytes' in genuine)) throw new Error('block 0 is missing');
-    t.match(await fetchConfig([url]), { channel: 'main' });
+    t.match(await fetchConfig([url], { acceptsDoubt: true }), { channel: 'main' });
 
     const liar = await startTestApi(t);
     const bytes = Buffer.from(genuine.bytes);

@@ -30,7 +30,7 @@ import { fabricGenesis, root } from '../support/vectors.ts';
 async function startOrderer(t: Test, options: FakeOptions = {}) {
   const { port, url } = await startTestApi(t, options);
   const home = await makeTempFolder(t);
-  const environment = { VERBATIM_HOME: home, VERBATIM_API: url };
+  const environment = { VERBATIM_HOME: home, VERBATIM_API: url, VERBATIM_ASK_MEMBERS: 'false' };
   const block = await port.main.block(0);
   if ('bytes' in block) writeFileSync(join(home, 'genesis.block'), block.bytes);
   mkdirSync(join(home, 'client'));

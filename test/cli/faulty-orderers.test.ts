@@ -7,10 +7,10 @@ import t, { type Test } from 'tap';
 import type { ProblemJson } from '../../api/formats/json-types.ts';
 import { fetchConfig } from '../../cli/channel/administration.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
-import { findRoot } from '../../cli/client/chain-survey.ts';
 import { requestFailure } from '../../cli/client/connection.ts';
 import { openClient, openSubmittingClient } from '../../cli/client/readers.ts';
 import { submitInputs } from '../../cli/client/submit-inputs.ts';
+import { findRoot } from '../../cli/client/trusted-root.ts';
 import { requestTimeoutMs } from '../../cli/network/health.ts';
 import { openChannelRestart } from '../../cli/restart/rest-block.ts';
 import { isOrdering } from '../../cli/status/diagnosis.ts';
@@ -43,6 +43,8 @@ async function audit(
 ) {
   const mock = await mockOrderers(t, chains);
   process.env['VERBATIM_API'] = mock.urls.join();
+  process.env['VERBATIM_ASK_MEMBERS'] = `${chains.length > 1}`;
+  t.teardown(() => delete process.env['VERBATIM_ASK_MEMBERS']);
   for (const row of chains.keys())
     mock.lie(row + 1, /claim|configs/, () => problemResponse(404, 'not-found'));
   prepare(mock);
@@ -82,12 +84,15 @@ t.test('verify chain: an orderer may prune meanwhile', async (t) => {
 t.test('verify chain: one orderer makes it neither longer, nor shorter, nor pruned', async (t) => {
   for (const claim of [{}, { height: '999999' }, { height: '1' }, { height: '6', oldest: '4' }]) {
     for (const count of [2, 4]) {
-      const result = await audit(t, Array(count).fill(whole), ({ lie }) => {
+      const auditing = audit(t, Array(count).fill(whole), ({ lie }) => {
         lie(1, /chain/, () => Response.json(claim));
         lie(1, /header/, (truth) => truth('/v1/blocks/1/header'));
         lie(1, /stored/, () => problemResponse(410, 'pruned'));
       });
-      t.match(result, { head: { height: 6 }, oldest: 0 });
+      // Of two orderers, one can make it fail.
+      if (count === 2 && !('height' in claim))
+        await t.rejects(auditing, { message: /1 of the orderers/ });
+      else t.match(await auditing, { head: { height: 6 }, oldest: 0 });
     }
   }
   const pruned = await audit(t, [whole, short, short], ({ ports }) => (ports[0]!.main.oldest = 4));

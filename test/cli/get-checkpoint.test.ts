@@ -1,5 +1,5 @@
 import t from 'tap';
-import { openProvingClient } from '../../cli/client/readers.ts';
+import { openClient } from '../../cli/client/readers.ts';
 import { serveLog } from '../proofs/served-log.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -12,5 +12,5 @@ t.test('get checkpoint: verifies also on a machine without block 0', async (t) =
   const forged = String(await log.readCheckpoint()).replace('\n3\n', '\n9\n');
   Object.assign(main, { transparencyLog: { readCheckpoint: async () => forged } });
   Object.assign(process.env, { VERBATIM_HOME: await makeTempFolder(t), VERBATIM_API: urls.join() });
-  t.match(await (await openProvingClient()).checkpoint(), '\n3\n');
+  t.match(await (await openClient()).checkpoint(), '\n3\n');
 });

@@ -9,8 +9,8 @@ import { verifyChain } from '../../cli/client/block-source.ts';
 import {
   findGatewayOrderers,
   openClient,
-  openEvidenceClient,
   openSubmittingClient,
+  readEvidence,
 } from '../../cli/client/readers.ts';
 import { submitInputs } from '../../cli/client/submit-inputs.ts';
 import { followerOptions } from '../../cli/coordination/chain-options.ts';
@@ -49,7 +49,6 @@ function setVariable(t: Test, name: string, value: string): void {
 for (const [name, chain, result, warning] of [
   ['current', current, { head: { height: 4 } }, /^$/],
   ['outdated', backup, { head: { height: 2 } }, /has 4 blocks by now/],
-  ['falsely restarted', current.fork().restart(), { head: { height: 5 } }, /too few orderers/],
   ['abandoned', abandoned, /block 6 is not in/, /^$/],
   ['abandoned before the restart block', backup.fork().extend(), /block 2 is not in/, /^$/],
 ] as const)
@@ -60,6 +59,11 @@ for (const [name, chain, result, warning] of [
     t.match(warnings.args().join(), warning);
   });
 
+t.test('single URL: an audit fails if only that orderer has the chain restart', async (t) => {
+  await serve(t, current.fork().restart());
+  await t.rejects(audit(), { exitCode: 4, message: /too few orderers confirm block 4/ });
+});
+
 t.test('single URL: the other members decide, even if the orderer names none', async (t) => {
   const { lie } = await serve(t, abandoned);
   t.match(await fetchNetworkStatus(urls), { config: { block: 3 }, doubt: undefined });
@@ -68,29 +72,39 @@ t.test('single URL: the other members decide, even if the orderer names none', a
   t.match(await readLatest(), { number: '3' });
 });
 
-t.test('single URL: commands work while the others are down, and say so', async (t) => {
-  const warnings = t.capture(console, 'error');
+const unconfirmed = { exitCode: 4, message: /only 1 of 4 orderers.*VERBATIM_ASK_MEMBERS=false/ };
+
+t.test('single URL: commands fail while the others are down, and status says so', async (t) => {
   await mockOrderers(t, [abandoned]);
-  const doubt = /only 1 of 4 orderers/;
-  t.match(await audit(), { head: { height: 7 } });
-  t.match(await readLatest(), { number: '6' });
-  t.match(warnings.args(), [[doubt], [doubt]]);
-  t.match(await fetchNetworkStatus(urls), { doubt });
+  await t.rejects(audit(), unconfirmed);
+  await t.rejects(readLatest(), unconfirmed);
+  await t.rejects(readEvidence(), unconfirmed);
+  t.match(await fetchNetworkStatus(urls), { doubt: /only 1 of 4 orderers/ });
 });
 
-t.test(
-  'single URL: no member is asked on request, or if the orderer chooses block 0',
-  async (t) => {
-    t.capture(console, 'error');
-    for (const chain of [new TwinChain().extend(6), abandoned])
-      await t.test(async (t) => {
-        const { asked } = await mockOrderers(t, [chain]);
-        if (chain === abandoned) setVariable(t, 'VERBATIM_ASK_MEMBERS', 'false');
-        t.match(await readLatest(), { number: '6' });
-        t.same([...asked], urls);
-      });
-  },
-);
+t.test('single URL: the administrator gets no config that no member confirms', async (t) => {
+  await mockOrderers(t, [new TwinChain()]);
+  for (const _ of [1, 2]) await t.rejects(fetchConfig(urls), unconfirmed);
+  setVariable(t, 'VERBATIM_ASK_MEMBERS', 'false');
+  t.equal((await fetchConfig(urls)).block, 0);
+});
+
+t.test('single URL: an operator can read from a lone survivor', async (t) => {
+  const warnings = t.capture(console, 'error');
+  const { asked } = await mockOrderers(t, [abandoned]);
+  setVariable(t, 'VERBATIM_ASK_MEMBERS', 'false');
+  t.match(await audit(), { head: { height: 7 } });
+  t.equal((await readLatest()).number, '6');
+  t.strictSame(await readEvidence(), []);
+  t.strictSame([...asked], urls);
+  t.strictSame(warnings.args(), []);
+});
+
+t.test('single URL: no member is asked if the orderer chooses block 0', async (t) => {
+  const { asked } = await mockOrderers(t, [new TwinChain().extend(6)]);
+  t.equal((await (await openClient()).header('latest')).number, '6');
+  t.strictSame([...asked], urls);
+});
 
 t.test('single URL: an orderer is not believed after it has hidden its config', async (t) => {
   const { lie } = await serve(t, abandoned);
@@ -147,21 +161,19 @@ t.test('single URL: a gateway does not depend on the only member that it reaches
   t.same(await find([proxy]), [proxy, ...running]);
   t.same(await find(running), running);
   handlers.delete(urlOf(2));
-  t.same(await find(urls), urls);
+  t.same(await find(urls), [1, 2, 3, 4].map(urlOf), 'it waits for the others');
 });
 
 const ordered = backup.fork().extend();
 const unsigned = () =>
   new Response(encodeBlock({ ...parseBlock(ordered.blocks[2]!)!, metadata: [] }));
-const foreign = new TwinChain().extend(2);
 
 for (const [name, served, submitted, sendBlock, status, warning] of [
   ['is certified', ordered, ordered, undefined, 200, /^$/],
   ['does not exist', backup, ordered, undefined, 503, /^$/],
   ['lacks the transaction', abandoned, ordered, undefined, 503, /^$/],
   ['has no certificate', ordered, ordered, unsigned, 503, /^$/],
-  ['is refused', backup, ordered, () => problemResponse(401, 'no-credentials'), 200, /^$/],
-  ['is of another network', foreign, foreign, undefined, 200, /another block 0/],
+  ['is refused', backup, ordered, () => problemResponse(401, 'no-credentials'), 503, /^$/],
 ] as const)
   t.test(`single URL: submit finds out that the named block ${name}`, async (t) => {
     const warnings = t.capture(console, 'error');
@@ -230,17 +242,8 @@ t.test('single URL: evidence is read from a forked chain, and without any config
   };
   lie(1, /evidence/, () => Response.json([evidenceOf(1)]));
   lie(4, /evidence/, () => Response.json([evidenceOf(4), evidenceOf(2, members[3]!.signer)]));
-  const read = async () =>
-    (await (await openEvidenceClient()).evidence()).map(({ consenter }) => consenter);
+  const read = async () => (await readEvidence()).map(({ consenter }) => consenter);
   t.same(await read(), [1, 4], 'the false item is left out');
   lie(1, /claim/, () => problemResponse(500, 'internal'));
   t.same(await read(), [1]);
-});
-
-t.test('single URL: the administrator is warned once if no member confirms a config', async (t) => {
-  const warnings = t.capture(console, 'error');
-  await mockOrderers(t, [new TwinChain()]);
-  await fetchConfig(urls);
-  await fetchConfig(urls);
-  t.match(warnings.args().join('\n'), /^.*only 1 of 4 orderers\.$/);
 });

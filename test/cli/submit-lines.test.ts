@@ -29,7 +29,7 @@ async function startOrderer(t: Test, options: FakeOptions = {}) {
   writeFileSync(join(home, 'client/key.pem'), generateSigner('ed25519').privateKeyPem, {
     mode: 0o600,
   });
-  const environment = { VERBATIM_HOME: home, VERBATIM_API: url };
+  const environment = { VERBATIM_HOME: home, VERBATIM_API: url, VERBATIM_ASK_MEMBERS: 'false' };
   const words = ['submit', '--channel', 'main', '--lines'];
   return {
     home,

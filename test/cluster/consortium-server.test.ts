@@ -67,6 +67,23 @@ t.test('move: other ports hold after a stop, and a repetition changes no config'
   t.equal(await alpha.require(['status', '--history']), history);
 });
 
+t.test("a member's server: commands work while its own orderer is down", async (t) => {
+  await alpha.kill();
+  const [id] = (await alpha.require(['submit'], 'without alpha')).split(' ');
+  t.equal(await alpha.require(['get', 'tx', id!, '--data']), 'without alpha');
+  t.match(await submitToTrade(alpha), /block/);
+  const states: { readiness: string }[] = JSON.parse(await alpha.require(['status', '--json']));
+  t.strictSame(states.map(({ readiness }) => readiness).slice(0, 4), [
+    'unreachable',
+    'ready',
+    'ready',
+    'ready',
+  ]);
+  t.match(await alpha.require(['get', 'pass']), /BEGIN VERBATIM PASS/);
+  await alpha.require(['apply', await agree(['settings', 'window=128'], [alpha, beta, gamma])]);
+  await alpha.require(['join']);
+});
+
 t.test('move: a new machine replaces a lost one in all channels, from an old anchor', async (t) => {
   await beta.kill();
   const next = await addServer('beta', beta.key);

@@ -2,12 +2,12 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { otherUrls } from '../../../cli/client/connection.ts';
 import { approveChange } from '../../../cli/consortium/approve.ts';
 import { addChannel, addSeat, replaceSeat } from '../../../cli/consortium/changes.ts';
 import { draftChange } from '../../../cli/consortium/draft.ts';
 import { provideCard } from '../../../cli/consortium/install.ts';
 import { joinNetwork } from '../../../cli/consortium/join.ts';
-import { otherUrls } from '../../../cli/consortium/own-orderer.ts';
 import { type Proposal, writeProposal } from '../../../cli/consortium/proposal-file.ts';
 import { reviewOn, reviewProposal } from '../../../cli/consortium/review.ts';
 import { rootOf, type VerifiedConfig } from '../../../client/light/configs.ts';
