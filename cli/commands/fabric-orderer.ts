@@ -7,6 +7,7 @@ import { faultModelNames } from '../../ledger/fault-model.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { readPemFile } from '../../orderer/files/text-file.ts';
 import { findConsenter } from '../channel/administration.ts';
+import { asksMembers } from '../client/connection.ts';
 import {
   addConsenter,
   type CreateChange,
@@ -66,7 +67,7 @@ function changeCommand(...texts: CommandTexts) {
     )
     .option('--channel <name>', 'name of that channel')
     .option('--orderer <host:port>', 'one of its orderers')
-    .option('--tls-root <file>', 'certificate that verifies the TLS certificate of that orderer')
+    .option('--tls-root <file>', 'certificates that verify the TLS certificates of the orderers')
     .option(
       '--config-block <file>',
       'instead of these three: the config block that `peer channel fetch config` wrote',
@@ -74,7 +75,7 @@ function changeCommand(...texts: CommandTexts) {
     .addOption(
       new Option(
         '--witness <host:port...>',
-        'other orderers, which must all have the same config as --orderer',
+        'as many other orderers as may lie, and at least one; all must have the config of --orderer',
       ).conflicts('configBlock'),
     )
     .option(
@@ -106,16 +107,20 @@ function runChange(
   },
 ): Promise<void> {
   const home = fabricHome();
+  const createChange: CreateChange = (config) => {
+    requireWitnesses(flags, config.faultModel.b);
+    return changes.other(config);
+  };
   return withLock(`change ${home}`, async () => {
     if (Object.keys(flags).every((flag) => changes.localFlags?.includes(flag))) {
       console.log(await changes.local(openFabricNetwork(home)));
     } else if (flags.output === undefined) {
-      await changeConsenters(openChannel(flags), changes.other);
+      await changeConsenters(openChannel(flags), createChange);
       console.log('The change is in force.');
     } else {
       const administrators = readAdministrators(flags);
       const config = await readConfig(flags);
-      const envelope = signChange(config, await changes.other(config), administrators);
+      const envelope = signChange(config, await createChange(config), administrators);
       if (envelope === undefined) return console.log('The channel needs no change.');
       await writeDurably(flags.output, envelope);
       console.log(`The signed update is in ${flags.output}.`);
@@ -145,10 +150,7 @@ function openChannel(flags: ChannelFlags): ChannelAccess {
   const addresses = witness.map(normaliseAddress);
   if (new Set([address, ...addresses]).size <= addresses.length)
     throw new Failure('usage', '--orderer and --witness name an orderer twice.');
-  if (addresses.length === 0)
-    console.error(
-      `The config of the orderer at ${address} is trusted. To let other orderers confirm it, name them with --witness.`,
-    );
+  requireWitnesses(flags, 1);
   const witnesses = { addresses, needed: addresses.length };
   return {
     address,
@@ -157,6 +159,15 @@ function openChannel(flags: ChannelFlags): ChannelAccess {
     channel,
     administrators,
   };
+}
+
+/** An update lists all consenters, so one that is built on a forged config gets the forger's keys into the channel. */
+function requireWitnesses({ witness = [], configBlock }: ChannelFlags, needed: number): void {
+  if (witness.length >= needed || configBlock !== undefined || !asksMembers()) return;
+  throw new Failure(
+    'usage',
+    `Nothing was signed: an orderer can forge the config on which an update is built. Name at least ${needed} further orderer${needed === 1 ? '' : 's'} with --witness. If there is none, or you rely on this one, set VERBATIM_ASK_MEMBERS=false.`,
+  );
 }
 
 async function readConfig(flags: ChannelFlags): Promise<ConfigInForce> {
@@ -186,7 +197,7 @@ const add = changeCommand(
   'add an orderer to the channel',
   'verbatim fabric orderer add',
   'verbatim fabric orderer add 10.0.0.5:7050 --certificates OrdererMSP=orderer5 \\',
-  '  --admin OrdererMSP=admin/msp --channel trade --orderer 10.0.0.1:7050 --tls-root tlsca.pem',
+  '  --admin OrdererMSP=admin/msp --channel trade --orderer 10.0.0.1:7050 --witness 10.0.0.2:7050 --tls-root tlsca.pem',
 )
   .argument('[address]', 'of the new orderer, if it runs on another machine')
   .option(...certificatesOption)
@@ -262,7 +273,7 @@ const faultModel = changeCommand(
   'verbatim fabric orderer fault-model hybrid',
   'verbatim fabric orderer fault-model hybrid --channel trade',
   'verbatim fabric orderer fault-model crash \\',
-  '  --admin OrdererMSP=admin/msp --channel trade --orderer 10.0.0.1:7050 --tls-root tlsca.pem',
+  '  --admin OrdererMSP=admin/msp --channel trade --orderer 10.0.0.1:7050 --witness 10.0.0.2:7050 --tls-root tlsca.pem',
 )
   .addArgument(
     new Argument('<name>', 'docs/fault-models.md helps to choose').choices(faultModelNames),

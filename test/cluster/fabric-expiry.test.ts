@@ -177,6 +177,7 @@ t.test("fabric expiry: the manual's steps renew all certificates and keys", asyn
       '--admin': `${homes.ordererMsp}=${homes.administratorMspFolder(home)}`,
       '--channel': channel,
       '--orderer': address,
+      '--witness': homes.ordererAddress(network, (id % ids.length) + 1),
       '--tls-root': homes.ordererTlsRoot(home),
     };
     const replaced = await run(

@@ -148,7 +148,7 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
       ],
       environment,
     );
-  t.match(await asAdministrator('false'), { code: 0, stderr: /is trusted.*--witness/ });
+  t.match(await asAdministrator('false'), { code: 2, stderr: /^Nothing was signed.*--witness/ });
   t.match(await asAdministrator(`false --witness ${two}`), { code: 0, stderr: /^$/ });
   t.match(await asAdministrator(`false --witness ${one}`), { code: 2, stderr: /twice/ });
   await run('orderer fast-path true');

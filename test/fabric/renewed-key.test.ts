@@ -86,7 +86,9 @@ t.test('renewed key: the listed one outlasts a restart, until an update replaces
     '--orderer': address,
     '--tls-root': join(folder, 'tls/ca.crt'),
   };
-  t.match(await verbatim([...replace, ...Object.entries(flags).flat()], { VERBATIM_HOME: home }), {
+  const words = [...replace, ...Object.entries(flags).flat()];
+  t.match(await verbatim(words, { VERBATIM_HOME: home }), { code: 2, stderr: /--witness/ });
+  t.match(await verbatim(words, { VERBATIM_HOME: home, VERBATIM_ASK_MEMBERS: 'false' }), {
     code: 0,
     stdout: 'is in force',
   });
