@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { prepareCounter } from '../../cli/fabric/counters.ts';
 import { createFabricNetwork } from '../../cli/fabric/create-network.ts';
 import {
-  blockFile,
   certificatesFolder,
   type FabricNetwork,
   ordererFolder,
@@ -20,6 +19,7 @@ import { identityFolder } from '../../cli/fabric/organisation.ts';
 import { findFreeBasePort } from '../../cli/machine/addresses.ts';
 import { pidFileIn } from '../../cli/machine/launch.ts';
 import { idsUpTo } from '../../cli/machine/network-file.ts';
+import { blockFile } from '../../cli/network/fabric-files.ts';
 import { Supervisor } from '../../cli/supervisor/supervisor.ts';
 import { defaultSocketOf } from '../../counter/process/folder.ts';
 import { encodeFirstBlock } from '../../ledger/config/genesis.ts';

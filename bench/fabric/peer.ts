@@ -4,13 +4,9 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { messageOf } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
-import {
-  blockFile,
-  type FabricNetwork,
-  ordererAddress,
-  ordererTlsRoot,
-} from '../../cli/fabric/home.ts';
+import { type FabricNetwork, ordererAddress, ordererTlsRoot } from '../../cli/fabric/home.ts';
 import { createdOrganisations, peerEnvironment } from '../../cli/fabric/peer-environment.ts';
+import { blockFile } from '../../cli/network/fabric-files.ts';
 import { environmentWithout, runProgram, startServers, waitUntil } from '../harness/servers.ts';
 import type { TemporaryHome } from '../harness/temporary-home.ts';
 import { chaincodePortOf, clientIdentity } from './network.ts';

@@ -17,6 +17,7 @@ import { httpSource } from '../../client/transport/http-source.ts';
 import { systemRuntime } from '../../client/transport/system-runtime.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { commonReason } from '../../ledger/verify/rejection.ts';
+import { blockFile, findFabricBase, restUrl } from '../network/fabric-files.ts';
 import { watchStarts } from '../network/health.ts';
 import { inChannelOf, networkHome } from '../network/home.ts';
 import { advanceOwnAnchor, ownAnchorFile, readAnchorFile, trustedBytes } from './anchors.ts';
@@ -97,7 +98,7 @@ export async function addMemberUrls(
 ): Promise<string[]> {
   // A single URL stands for no member: it may pass on the answer of one, so that this one is not asked.
   const asked = new Set(urls).size > 1 ? answers.map(({ id }) => id) : [];
-  const known = [...urls, ...(config.kind === 'fabric' ? await findFabricUrls(config) : [])];
+  const known = [...urls, ...(config.kind === 'fabric' ? findFabricUrls(config) : [])];
   const found = await findResponders(known, config, config.settings.hardened, timeoutMs);
   const isAuditor = found.length === 0 && answers.length > 0;
   const members = isAuditor ? await findListedMembers(urls[0]!, config, timeoutMs) : found;
@@ -107,9 +108,8 @@ export async function addMemberUrls(
 }
 
 /** The config of a Fabric channel has no addresses of the REST interface, but this machine may have made that network. */
-async function findFabricUrls(config: VerifiedConfig): Promise<string[]> {
-  const { blockFile, fabricHome, findFabricNetwork, restUrl } = await import('../fabric/home.ts');
-  const network = attempt(() => findFabricNetwork(fabricHome()));
+function findFabricUrls(config: VerifiedConfig): string[] {
+  const network = attempt(() => findFabricBase(networkHome('verbatim-fabric')));
   const root = network && attempt(() => readAnchorFile(blockFile(network)));
   if (!network || !root || !descendsFrom(config, root)) return [];
   return network.orderers.map((id) => parseUrl(restUrl(network, id)));

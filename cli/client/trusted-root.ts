@@ -3,7 +3,6 @@
  * machine is binding. Only without one do the orderers supply it.
  */
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { chain as chainSchema } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
@@ -19,6 +18,7 @@ import { httpSource } from '../../client/transport/http-source.ts';
 import { createProblemError, defaultFetch, isRejection } from '../../client/transport/request.ts';
 import { systemRuntime } from '../../client/transport/system-runtime.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { blockFile } from '../network/fabric-files.ts';
 import { fetchJson, requestTimeoutMs } from '../network/health.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
 import { findOwnAnchor, findPass, genesisHashOf, readAnchorFile } from './anchors.ts';
@@ -45,7 +45,7 @@ export function findLocalRoot(urls: readonly string[]): VerifiedConfig | undefin
   const channel = channelOfUrl(urls[0]!);
   const own = findOwnAnchor(channel);
   if (own !== undefined || channel === undefined || channel !== channelInUrls()) return own;
-  const fabricFile = join(networkHome('verbatim-fabric'), `${channel}.block`);
+  const fabricFile = blockFile({ home: networkHome('verbatim-fabric'), channel });
   return existsSync(fabricFile) ? readAnchorFile(fabricFile) : undefined;
 }
 

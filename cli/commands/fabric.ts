@@ -4,14 +4,12 @@ import { Failure, throwFailures } from '../../base/failure.ts';
 import { counterAdvice } from '../fabric/counters.ts';
 import { changeOwnSettings, createFabricNetwork } from '../fabric/create-network.ts';
 import {
-  blockFile,
   type FabricNetwork,
   fabricHome,
   findFabricNetwork,
   openFabricNetwork,
   ordererAddress,
   ordererFolder,
-  restUrl,
   settingsFile,
 } from '../fabric/home.ts';
 import {
@@ -33,6 +31,7 @@ import { requireFreePorts, requireHosts } from '../machine/addresses.ts';
 import { chooseOrdererCount, faultModelIn, idsUpTo, orderersMax } from '../machine/network-file.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { createOwnClients, findRefusalOfKeys } from '../network/clients.ts';
+import { blockFile, restUrl } from '../network/fabric-files.ts';
 import { networkBasePort, type Provider } from '../network/home.ts';
 import { describeFabricStatus } from '../status/fabric-report.ts';
 import { otherTerminalLines } from '../terminal/other-terminal.ts';

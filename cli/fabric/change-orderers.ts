@@ -29,6 +29,7 @@ import {
   requireRenamable,
   type Tip,
 } from '../members/procedure.ts';
+import { restUrl } from '../network/fabric-files.ts';
 import { fetchCluster } from '../network/health.ts';
 import { requireVersions, type VersionReport, withImpliedSettings } from '../network/versions.ts';
 import {
@@ -51,7 +52,6 @@ import {
   ordererHost,
   ordererMsp,
   ordererTlsRoot,
-  restUrl,
   settingsFile,
 } from './home.ts';
 import { type ChannelAccess, fetchBlock, fetchConfig, fetchConfigBlock } from './orderer-client.ts';

@@ -15,11 +15,11 @@ import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { createHome } from '../machine/create-home.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { idsUpTo, orderersMax } from '../machine/network-file.ts';
+import { blockFile } from '../network/fabric-files.ts';
 import { isFastPathDefault } from '../network/fast-path.ts';
 import { writeJson } from '../network/orderer-settings.ts';
 import { prepareCounter } from './counters.ts';
 import {
-  blockFile,
   certificatesFolder,
   counterFolder,
   type FabricNetwork,

@@ -11,6 +11,7 @@ import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { type NetworkBase, readNetworkFile } from '../machine/network-file.ts';
+import { fabricNetworkFile } from '../network/fabric-files.ts';
 import {
   type Access,
   apiHost,
@@ -60,9 +61,7 @@ export const peerOrganisation = ({ domain }: PeerOrganisation): Organisation => 
 });
 
 export const fabricHome = (): string => networkHome('verbatim-fabric');
-export const networkFile = (home: string): string => join(home, 'fabric-network.json');
-export const blockFile = ({ home, channel }: Pick<FabricNetwork, 'home' | 'channel'>): string =>
-  join(home, `${channel}.block`);
+export const networkFile = fabricNetworkFile;
 /** The folder of all certificates. */
 export const certificatesFolder = (home: string): string => join(home, 'organizations');
 
@@ -98,11 +97,6 @@ export const ordererPort = portAtOffset(0);
 export const adminPort = portAtOffset(100);
 /** The port of `/healthz` and `/metrics`. */
 export const operationsPort = portAtOffset(200);
-/** The port of the REST interface, on this machine only. */
-export const restPort = portAtOffset(300);
-/** The address that `$VERBATIM_API` takes. */
-export const restUrl = (network: FabricNetwork, id: number): string =>
-  `127.0.0.1:${restPort(network, id)}/channels/${network.channel}`;
 export const ordererHost = (network: Endpoints, id: number): string =>
   withoutBrackets(apiHost(network, id));
 export const ordererAddress = (network: Endpoints, id: number): string =>

@@ -12,6 +12,7 @@ import { expiryRemedy } from '../../orderer/host/certificate-expiry.ts';
 import { requireQuorum } from '../channel/quorum-check.ts';
 import { describeExpiryAt, isExpiry } from '../client/expired-certificates.ts';
 import { faultModelIn } from '../machine/network-file.ts';
+import { blockFile, restPort } from '../network/fabric-files.ts';
 import { fetchReadiness } from '../network/health.ts';
 import { clientsFile, tokenFile } from '../network/home.ts';
 import {
@@ -26,7 +27,6 @@ import {
   adminAddress,
   administratorFolder,
   adminPort,
-  blockFile,
   counterFolder,
   type FabricNetwork,
   findConsenterOf,
@@ -34,7 +34,6 @@ import {
   ordererFolder,
   ordererPort,
   ordererTlsRoot,
-  restPort,
 } from './home.ts';
 import { type ChannelState, ParticipationClient, readAdminTls } from './participation.ts';
 

@@ -6,7 +6,7 @@ import t from 'tap';
 import { broadcastOnStreams } from '../../bench/fabric/calls.ts';
 import { Envelopes } from '../../bench/fabric/envelopes.ts';
 import { clientIdentity, createNetwork } from '../../bench/fabric/network.ts';
-import { blockFile } from '../../cli/fabric/home.ts';
+import { blockFile } from '../../cli/network/fabric-files.ts';
 import { accepted, toSubmissionResult } from '../../fabric/channels/order-result.ts';
 import { MessageReader } from '../../fabric/grpc/http2/message-reader.ts';
 import { encodeBroadcastResponse } from '../../fabric/grpc/responses.ts';

@@ -16,8 +16,8 @@ import { chaincodePortOf, clientIdentity, createNetwork } from '../../bench/fabr
 import { writePeerFiles } from '../../bench/fabric/peer.ts';
 import { findFabricPrograms } from '../../bench/fabric/through-peer.ts';
 import { Results } from '../../bench/harness/load.ts';
-import { blockFile } from '../../cli/fabric/home.ts';
 import { createdOrganisations, peerEnvironment } from '../../cli/fabric/peer-environment.ts';
+import { blockFile } from '../../cli/network/fabric-files.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';

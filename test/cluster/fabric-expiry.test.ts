@@ -11,6 +11,7 @@ import { createFabricNetwork, readOrderer } from '../../cli/fabric/create-networ
 import * as homes from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
 import { createIdentity, organisationFolder } from '../../cli/fabric/organisation.ts';
+import { blockFile } from '../../cli/network/fabric-files.ts';
 import { readMspFolder } from '../../fabric/settings/msp-folder.ts';
 import { createConfigBlock } from '../../ledger/config/fabric-genesis.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -123,7 +124,7 @@ const block = createConfigBlock({
   timestampMs: nowMs,
   nonce: new Uint8Array(24),
 });
-writeFileSync(homes.blockFile(network), block);
+writeFileSync(blockFile(network), block);
 expireSoon();
 
 t.test('fabric expiry: the status announces it, with orderer, date and remedy', async (t) => {

@@ -13,9 +13,9 @@ import {
   operationsPort,
   ordererAddress,
   ordererTlsRoot,
-  restUrl,
 } from '../../cli/fabric/home.ts';
 import { fetchConfig } from '../../cli/fabric/orderer-client.ts';
+import { restUrl } from '../../cli/network/fabric-files.ts';
 import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
 import { hasFastPath } from '../../ledger/fabric/fast-path-field.ts';
 import { joinSecondChannel } from '../fabric/support/cli-network.ts';

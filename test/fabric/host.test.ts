@@ -11,14 +11,13 @@ import { createFabricNetwork } from '../../cli/fabric/create-network.ts';
 import {
   adminAddress,
   administratorFolder,
-  blockFile,
   operationsPort,
   ordererFolder,
-  restPort,
   settingsFile,
 } from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
 import { ParticipationClient, readAdminTls } from '../../cli/fabric/participation.ts';
+import { blockFile, restPort } from '../../cli/network/fabric-files.ts';
 import {
   counterSeries,
   findMissing,

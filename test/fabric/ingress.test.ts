@@ -1,7 +1,8 @@
 /** Orderers behind haproxy, which passes TLS through and routes by the server name. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { administratorMspFolder, blockFile, ordererMsp } from '../../cli/fabric/home.ts';
+import { administratorMspFolder, ordererMsp } from '../../cli/fabric/home.ts';
+import { blockFile } from '../../cli/network/fabric-files.ts';
 import { loadLocalMsp } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';

@@ -5,14 +5,10 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { createFabricNetwork } from '../../cli/fabric/create-network.ts';
-import {
-  adminAddress,
-  administratorFolder,
-  blockFile,
-  ordererFolder,
-} from '../../cli/fabric/home.ts';
+import { adminAddress, administratorFolder, ordererFolder } from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
 import { ParticipationClient, readAdminTls } from '../../cli/fabric/participation.ts';
+import { blockFile } from '../../cli/network/fabric-files.ts';
 import { reserveBasePort } from '../networks/ports.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';

@@ -11,6 +11,7 @@ import * as homes from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
 import { createIdentity } from '../../cli/fabric/organisation.ts';
 import { ParticipationClient, readAdminTls } from '../../cli/fabric/participation.ts';
+import { blockFile } from '../../cli/network/fabric-files.ts';
 import { keptKeysFile, readKeptKeys } from '../../fabric/channels/kept-keys.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
 import { verbatim } from '../networks/command-line.ts';
@@ -54,7 +55,7 @@ t.test('renewed key: the listed one outlasts a restart, until an update replaces
   };
 
   let stop = await start();
-  await admin.join(withoutIdentities(readFileSync(homes.blockFile({ home, channel }))));
+  await admin.join(withoutIdentities(readFileSync(blockFile({ home, channel }))));
   writeFileSync(keptFile, readFileSync(keptFile).subarray(0, -90));
   t.match(await admin.beginScrub(), { damage: { length: 0 }, repaired: [{ subject: keptFile }] });
   await stop();

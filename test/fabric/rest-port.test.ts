@@ -7,13 +7,13 @@ import t from 'tap';
 import { hashToken } from '../../api/access/client-list.ts';
 import { createFabricNetwork, readOrderer } from '../../cli/fabric/create-network.ts';
 import {
-  blockFile,
   ordererFolder,
   ordererMsp,
   ordererMspFolder,
   settingsFile,
 } from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
+import { blockFile } from '../../cli/network/fabric-files.ts';
 import { createEnvelope } from '../../client/sign/create-envelope.ts';
 import { type FabricRegistrar, openRegistrar } from '../../fabric/channels/registrar.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';

@@ -19,11 +19,12 @@ import {
 } from '../../../cli/fabric/config-update.ts';
 import { prepareCounter } from '../../../cli/fabric/counters.ts';
 import { createFabricNetwork, createOrderer } from '../../../cli/fabric/create-network.ts';
-import { administratorMspFolder, blockFile } from '../../../cli/fabric/home.ts';
+import { administratorMspFolder } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import type { ChannelState, ParticipationClient } from '../../../cli/fabric/participation.ts';
 import { idsUpTo } from '../../../cli/machine/network-file.ts';
 import { joinOrderer } from '../../../cli/members/members.ts';
+import { blockFile } from '../../../cli/network/fabric-files.ts';
 import { withImpliedSettings } from '../../../cli/network/versions.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import type { CounterEntry } from '../../../ledger/counters.ts';

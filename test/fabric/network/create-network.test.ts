@@ -10,7 +10,6 @@ import {
   type FabricNetworkOptions,
 } from '../../../cli/fabric/create-network.ts';
 import {
-  blockFile,
   counterFolder,
   networkFile,
   openFabricNetwork,
@@ -18,6 +17,7 @@ import {
 } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import { keepOldFolder } from '../../../cli/members/procedure.ts';
+import { blockFile } from '../../../cli/network/fabric-files.ts';
 import { readOrdererSettings } from '../../../fabric/settings/orderer-settings.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../../ledger/envelope.ts';

@@ -5,14 +5,13 @@ import { loadAdministrator } from '../../../cli/fabric/change-consenters.ts';
 import { readOrderer } from '../../../cli/fabric/create-network.ts';
 import {
   administratorFolder,
-  blockFile,
   openFabricNetwork,
   ordererAddress,
   ordererMspFolder,
-  restUrl,
 } from '../../../cli/fabric/home.ts';
 import { fetchFabricState, participationClient } from '../../../cli/fabric/orderers.ts';
 import { readAdminTls } from '../../../cli/fabric/participation.ts';
+import { blockFile, restUrl } from '../../../cli/network/fabric-files.ts';
 import { waitForState } from '../../../cli/supervisor/orderer-state.ts';
 import { DeliverClient } from '../../../fabric/channels/deliver-client.ts';
 import { readMspFolder } from '../../../fabric/settings/msp-folder.ts';

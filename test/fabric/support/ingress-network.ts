@@ -11,14 +11,13 @@ import type { Test } from 'tap';
 import { createFabricNetwork, createOrderer } from '../../../cli/fabric/create-network.ts';
 import {
   adminPort,
-  blockFile,
   type FabricNetwork,
   operationsPort,
   ordererFolder,
   ordererPort,
-  restPort,
 } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
+import { blockFile, restPort } from '../../../cli/network/fabric-files.ts';
 import { createEnvelope } from '../../../client/sign/create-envelope.ts';
 import type { readinessOf } from '../../../fabric/operations/health.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';

@@ -8,7 +8,6 @@ import type { Test } from 'tap';
 import { createFabricNetwork } from '../../../cli/fabric/create-network.ts';
 import {
   administratorMspFolder,
-  blockFile,
   certificatesFolder,
   ordererFolder,
   ordererMsp,
@@ -17,6 +16,7 @@ import {
 } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import { createIdentity, identityFolder } from '../../../cli/fabric/organisation.ts';
+import { blockFile } from '../../../cli/network/fabric-files.ts';
 import { createEnvelope } from '../../../client/sign/create-envelope.ts';
 import {
   type FabricRegistrar,

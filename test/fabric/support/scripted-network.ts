@@ -6,14 +6,10 @@ import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-j
 import type { Test } from 'tap';
 import { toHex } from '../../../base/text.ts';
 import { createFabricNetwork } from '../../../cli/fabric/create-network.ts';
-import {
-  adminAddress,
-  blockFile,
-  ordererAddress,
-  ordererFolder,
-} from '../../../cli/fabric/home.ts';
+import { adminAddress, ordererAddress, ordererFolder } from '../../../cli/fabric/home.ts';
 import { readConfigInForce } from '../../../cli/fabric/orderer-client.ts';
 import { ParticipationClient } from '../../../cli/fabric/participation.ts';
+import { blockFile } from '../../../cli/network/fabric-files.ts';
 import type { SubmissionResult } from '../../../fabric/channels/envelope-filters.ts';
 import { accepted } from '../../../fabric/channels/order-result.ts';
 import { encodeBroadcastResponse } from '../../../fabric/grpc/responses.ts';
