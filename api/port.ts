@@ -71,6 +71,8 @@ export type SubmitOptions = {
   readonly signal?: CancelSignal | undefined;
   /** False if `item` is called only for a list with rejected envelopes. Default: true. */
   readonly needsItems?: boolean;
+  /** True if the envelopes are only judged, with `wait: 'admitted'`. None is ordered, whatever its result says. */
+  readonly isTrial?: boolean;
 };
 
 export type TransactionStatus = {

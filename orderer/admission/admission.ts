@@ -163,6 +163,7 @@ export class Admission {
     verdicts: Uint8Array | undefined,
   ): void {
     const result = this.#createResult(submissions, count);
+    result.isTrial = submissions[0]!.options.isTrial === true;
     admitRows(this.#dependencies, list, count, submissions, verdicts, result);
     // The clients begin to wait only after this turn. That misses nothing: a batch remembers its stage.
     this.#dependencies.runTurn();
@@ -242,7 +243,8 @@ export class Admission {
       // They were validated under a config that is no longer in force, so they take the whole way again.
       const envelopes = splitList(submission.list)!;
       const list = encodeList(outdatedRows.map((row) => envelopes[row]!));
-      const options = { wait: 'admitted', timeoutMs: submission.options.timeoutMs } as const;
+      const { timeoutMs } = submission.options;
+      const options = { wait: 'admitted', timeoutMs, isTrial: result.isTrial } as const;
       result.adopt(outdatedRows, (await this.submit(list, options, submission.searchedHeight))!);
     }
     this.#answers.answer(submission, result);

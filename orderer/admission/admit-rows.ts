@@ -10,7 +10,7 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
 import type { SubmissionResult } from './submission-result.ts';
 
-const rejectionCodes: Record<Exclude<ValidationCode, 0>, RejectionCode> = {
+export const rejectionCodes: Record<Exclude<ValidationCode, 0>, RejectionCode> = {
   [validationCodes.badEnvelope]: 'bad-envelope',
   [validationCodes.badPayload]: 'bad-envelope',
   [validationCodes.wrongChannel]: 'no-such-channel',
@@ -135,6 +135,7 @@ export function admitConfig(
   if (!isConfig) result.reject(row, 'wrong-type');
   else if (!canValidate) result.reject(row, 'pool-full');
   else if (rejection !== undefined) result.reject(row, rejection.code, undefined, rejection.why);
+  else if (result.isTrial) return true;
   else if (pool.openBatch.count > 0 && !openNextBatch(dependencies))
     result.reject(row, 'pool-full');
   else {
@@ -168,6 +169,10 @@ export function admitRun(
   searchedHeight = dependencies.chain.storedHeight(),
 ): void {
   const { rows, pool } = dependencies;
+  if (result.isTrial) {
+    for (let row = from; row < to; row++) joinPending(dependencies, list, row, result);
+    return;
+  }
   let at = from;
   while (at < to) {
     const count = pool.countFitting(rows, at, to);
@@ -190,30 +195,30 @@ export function admitRun(
       admitRun(dependencies, list, middle, at + count, result, searchedHeight);
       at += count;
     } else {
-      joinOrReject(dependencies, list, at++, result);
+      // The pool did not accept the row: it is under way already, or there is no room.
+      if (!joinPending(dependencies, list, at, result)) result.reject(at, 'pool-full');
+      at++;
     }
   }
 }
 
-/** Handles a row that the pool did not accept: it is under way already, or there is no room. */
-function joinOrReject(
+/** Gives a row the batch that has its envelope, or rejects it if that has other bytes. False if the pool lacks its ID. */
+function joinPending(
   dependencies: AdmissionDependencies,
   list: Uint8Array,
   row: number,
   result: SubmissionResult,
-): void {
+): boolean {
   const { rows, pool } = dependencies;
   const entry = pool.pendingEnvelopeIds.find(result.envelopeId(row));
   const pending = entry && pool.getById(entry.high);
-  if (entry === undefined || pending === undefined) {
-    result.reject(row, 'pool-full');
-    return;
-  }
+  if (entry === undefined || pending === undefined) return false;
   const envelope = envelopeAt(list, rows, row);
   if (equalBytes(envelope, pool.envelope(pending, entry.low))) {
     pending.isCertificateAwaited ||= result.isCertificateAwaited;
     result.markPending(row, pending);
   } else result.reject(row, 'identity-conflict');
+  return true;
 }
 
 function envelopeAt(list: Uint8Array, rows: Columns, row: number): Uint8Array {

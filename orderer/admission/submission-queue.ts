@@ -40,8 +40,8 @@ export class SubmissionQueue {
     const count = countExactItems(list);
     return new Promise((resolve, reject) => {
       const submission = { list, count, options, resolve, reject };
-      // A malformed list would spoil the lists that are joined with it.
-      if (count <= 0) this.#admit([submission]);
+      // A malformed list would spoil the lists that are joined with it, and a trial would leave them out.
+      if (count <= 0 || options.isTrial) this.#admit([submission]);
       else this.#enqueue(submission);
     });
   }

@@ -48,6 +48,8 @@ export class SubmissionResult {
   readonly count: number;
   /** True if a client of this list waits for the certificate. The batches that get its envelopes must know. */
   readonly isCertificateAwaited: boolean;
+  /** True if the rows are only judged, and none is added to a batch. */
+  isTrial = false;
   readonly runs: Run[] = [];
   rejectedCount = 0;
   /** True if every admitted envelope has reached the stage that the client waits for. */

@@ -189,7 +189,9 @@ export class FakeChannel implements ChannelPort {
   }
 
   async submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
-    const items = splitList(list)?.map((envelope) => this.#admit(new Uint8Array(envelope)));
+    const items = splitList(list)?.map((envelope) =>
+      this.#admit(new Uint8Array(envelope), options.isTrial),
+    );
     if (items === undefined) return undefined;
     if (this.#options.sealing !== 'by hand') setImmediate(() => this.seal());
     const taken = items.filter((item) => item.kind === 'admitted');
@@ -210,7 +212,7 @@ export class FakeChannel implements ChannelPort {
     return listResult(now, isReached());
   }
 
-  #admit(envelope: Uint8Array): ItemResult {
+  #admit(envelope: Uint8Array, isTrial = false): ItemResult {
     const id = transactionIdOf(envelope);
     if (this.rejectWith !== undefined) return rejected(this.rejectWith, id);
     const rule = {
@@ -226,7 +228,7 @@ export class FakeChannel implements ChannelPort {
     if (known !== undefined && !Buffer.from(known).equals(envelope)) {
       return { ...rejected('identity-conflict', id), place: this.#places.get(id) };
     }
-    if (known === undefined) {
+    if (known === undefined && !isTrial) {
       this.#envelopes.set(id, envelope);
       this.#pending.push(id);
     }

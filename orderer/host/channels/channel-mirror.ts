@@ -48,6 +48,7 @@ export type SubmissionHead = readonly [
   wait: SubmitOptions['wait'],
   timeoutMs: number,
   needsItems: boolean,
+  isTrial: boolean,
 ];
 
 export type ToMirror =
@@ -118,9 +119,9 @@ export function mirrorChannel(api: ChannelApi, port: MessagePort, moreCalls: Thr
     if (message.kind === 'submit') {
       const { lists, heads } = message;
       let end = 0;
-      for (const [id, bytes, wait, timeoutMs, needsItems] of heads) {
+      for (const [id, bytes, wait, timeoutMs, needsItems, isTrial] of heads) {
         end += bytes;
-        const options = { wait, timeoutMs, needsItems, signal: new ClientSignal() };
+        const options = { wait, timeoutMs, needsItems, isTrial, signal: new ClientSignal() };
         void submit(id, lists.subarray(end - bytes, end), options);
       }
     } else if (message.kind === 'cancel') signals.get(message.id)?.abort();

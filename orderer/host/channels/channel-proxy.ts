@@ -182,12 +182,13 @@ export function createChannelProxy(
     signForClient: (data, nonce) =>
       state.signsAs && signer && signAs(state.signsAs, signer, channel, data, nonce),
 
-    submit(list, { wait, timeoutMs, signal, needsItems = true }) {
+    submit(list, { wait, timeoutMs, signal, needsItems = true, isTrial = false }) {
       if (stopped.aborted) return Promise.reject(stopped.reason);
       const { id, result } = expectResult(list.length, signal);
       // A large list has a message of its own. Small ones share a buffer, until all are answered.
       if (unsent.bytes + list.length > smallListBytesMax) sendLists();
-      unsent.heads.push([id, list.length, wait, signal?.aborted ? 0 : timeoutMs, needsItems]);
+      const waitMs = signal?.aborted ? 0 : timeoutMs;
+      unsent.heads.push([id, list.length, wait, waitMs, needsItems, isTrial]);
       unsent.lists.push(list);
       unsent.bytes += list.length;
       if (unsent.bytes > smallListBytesMax) sendLists();
