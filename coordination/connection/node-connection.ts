@@ -35,7 +35,7 @@ export function connectToNode(
   let credentials = readCredentials();
   let send = fetchWith(credentials);
   let sockets: PostSocket[] = [];
-  const submitUrl = new URL(`${base}/transactions`);
+  const submitUrl = new URL(`${base}/transactions?wait=admitted`);
 
   function close(): void {
     for (const socket of sockets) socket.close();
