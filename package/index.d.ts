@@ -193,6 +193,7 @@ type ItemJson = {
     readonly line?: number;
     readonly status: number;
     readonly id?: string;
+    /** True only if an earlier request has had it ordered. */
     readonly duplicate?: boolean;
     readonly block?: PlaceJson;
     readonly problem?: {
@@ -262,6 +263,7 @@ type ProblemJson = {
 type TransactionJson = {
     readonly id: string;
     readonly status: TransactionStage;
+    /** True only if an earlier request has had it ordered. */
     readonly duplicate?: boolean;
     /** In a look-up by key: the client for which an orderer has signed. */
     readonly client?: string;

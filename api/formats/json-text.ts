@@ -5,7 +5,7 @@ const jsonDepthMax = 64;
 
 export type JsonData =
   /** `text`: without a byte order mark. */
-  | { readonly kind: 'json'; readonly text: string }
+  | { readonly kind: 'json'; readonly text: string; readonly value: unknown }
   /** `defect` completes a sentence about the data. `cause` is the message of the parser. */
   | { readonly kind: 'invalid'; readonly defect: string; readonly cause?: string };
 
@@ -14,8 +14,7 @@ export function checkJsonText(data: string): JsonData {
   if (isDeeperThan(text, jsonDepthMax))
     return { kind: 'invalid', defect: `is nested more than ${jsonDepthMax} levels deep` };
   try {
-    JSON.parse(text);
-    return { kind: 'json', text };
+    return { kind: 'json', text, value: JSON.parse(text) };
   } catch (error) {
     return { kind: 'invalid', defect: 'is not JSON', cause: (error as Error).message };
   }

@@ -53,6 +53,8 @@ export const outcome = described(
   'This is no rejection: the transaction may be ordered, or may have been.',
 );
 
+const duplicate = described(bool, 'True only if an earlier request has had it ordered.');
+
 /** Position of a transaction in the chain. `hash` and `time` are present once the block is certified. */
 export type PlaceJson = ValueOf<typeof place>;
 export const place = object({ number: uint64, index: uint, hash: digest, time }, ['hash', 'time']);
@@ -95,7 +97,7 @@ export const transaction = object(
   {
     id: digest,
     status: transactionStage,
-    duplicate: bool,
+    duplicate,
     client: described(text, 'In a look-up by key: the client for which an orderer has signed.'),
     block: place,
     ...content,
@@ -117,7 +119,7 @@ export const item = object(
     line: described(uint, 'For lines of JSON: the number of the line, from 1.'),
     status: uint,
     id: digest,
-    duplicate: bool,
+    duplicate,
     block: place,
     problem: object({ code: text, detail: text, outcome }, ['outcome']),
   },

@@ -221,7 +221,13 @@ const entries = {
     status: 503,
     title: 'Too few orderers have given the sidecar an answer that it can verify',
     remedy:
-      'Retry. With `outcome: unknown`, the transaction may be ordered: repeat it with the same `Idempotency-Key`.',
+      'Retry. With `outcome: unknown`, the transaction may be ordered: repeat it with the same idempotency key.',
+  },
+  'key-in-use': {
+    status: 503,
+    title: 'Another list under way has other data for an idempotency key',
+    remedy:
+      'Send the same request again after `Retry-After`. It gets `idempotency-conflict` if the other list has been ordered.',
   },
   'sidecar-refused': {
     status: 503,
@@ -243,7 +249,7 @@ const entries = {
     status: 503,
     title: 'This orderer does not have the required blocks yet',
     remedy:
-      'Use another orderer, or retry after `Retry-After`. With `outcome: unknown`, the transaction may be ordered: repeat the same envelope, or the same `Idempotency-Key` at this orderer.',
+      'Use another orderer, or retry after `Retry-After`. With `outcome: unknown`, the transaction may be ordered: repeat the same envelope, or the same idempotency key at this orderer.',
   },
   recovering: {
     status: 503,

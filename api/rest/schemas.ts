@@ -2,6 +2,7 @@
 
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import type { Receipt } from '../../ledger/verify/receipt.ts';
+import { headerKeyPattern } from '../formats/idempotency-keys.ts';
 import {
   arrayOf,
   base64,
@@ -27,12 +28,19 @@ export type JsonOf<Name extends SchemaName> = ValueOf<(typeof schemas)[Name]>;
 export const schemaRef = (name: SchemaName): Schema => ({ $ref: `#/components/schemas/${name}` });
 
 const submission = {
-  description:
-    'Exactly one field: a signed envelope, or data that this orderer wraps in an envelope and signs.',
+  description: 'An item: either a signed envelope, or data that this server signs.',
   type: 'object',
-  properties: { envelope: base64, data: base64 },
-  minProperties: 1,
-  maxProperties: 1,
+  properties: {
+    envelope: base64,
+    data: base64,
+    idempotencyKey: {
+      description:
+        'Only with `data`. The transaction has the same ID as with this key in the header of a request of its own.',
+      type: ['string', 'number'],
+      pattern: headerKeyPattern.source,
+    },
+  },
+  oneOf: [{ required: ['envelope'], maxProperties: 1 }, { required: ['data'] }],
   additionalProperties: false,
 };
 
@@ -105,6 +113,7 @@ const extensionMembers = {
     arrayOf(object({ pointer: text, detail: text })),
     '`pointer` is a JSON pointer into the body, or the name of a parameter or header.',
   ),
+  index: described(uint, 'The item of the list that the problem concerns, from 0.'),
   line: described(uint, 'The number of the line of JSON that is rejected, from 1.'),
   limit: described(uint, 'The limit that the request exceeds.'),
   size: described(uint, 'The size that exceeds it.'),

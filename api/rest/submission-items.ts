@@ -1,92 +1,96 @@
-/** Parses the JSON form of a submission: an item with `envelope` or `data` in base64, or an array of items. */
-import { isUtf8 } from 'node:buffer';
+/**
+ * Reads the items of a JSON body: objects with `envelope` or `data` in base64, and perhaps an `idempotencyKey`. Any
+ * other JSON value is data itself. What resembles an item counts as one, so that a mistake is rejected and not ordered.
+ */
+import { headerKeyPattern, headerKeyRule } from '../formats/idempotency-keys.ts';
 import { type Problem, problem, schemaProblem } from '../http/errors.ts';
 import { ndjsonType } from '../http/media-types.ts';
+import { type Key, type Origin, subjectOf } from './submission-entries.ts';
 import { fromBase64 } from './text.ts';
 
-export const tooManyItems = (limit: number): Problem =>
-  problem('too-large', `A list has at most ${limit} transactions.`, { limit });
+export type ParsedJson = { readonly text: string; readonly value: unknown };
+type Item = {
+  readonly bytes: Uint8Array;
+  readonly isSigned: boolean;
+  readonly key: Key | undefined;
+};
 
-/** For a body that is not in the form of a submission. It may be meant as data, which is never guessed. */
+const keyMember = 'idempotencyKey';
+const itemMembers = ['envelope', 'data', keyMember];
+/** See `JsonValue`. */
+export const itemMarksMax = 2 * itemMembers.length;
+/** Characters of a name from the request that a problem repeats. */
+const nameLengthMax = 100;
+
+const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+export function isItem(value: unknown): boolean {
+  if (!isObject(value)) return false;
+  if (keyMember in value) return true;
+  if (typeof value['envelope'] === 'string' || typeof value['data'] === 'string') return true;
+  const names = Object.keys(value);
+  // Go and C# write the members of a type with capitals.
+  return names.length > 0 && names.every((name) => /^(envelope|data|idempotencyKey)$/i.test(name));
+}
+
+/** For a body that may be meant in another way, which is never guessed. */
 export function withAdvice(rejection: Problem): Problem {
-  const advice = `To submit a JSON document as data, add \`?sign=orderer\`. For lines of JSON, send \`Content-Type: ${ndjsonType}\`.`;
+  const advice = `To submit each line as it is, send \`Content-Type: ${ndjsonType}\`. For JSON that only resembles an item, add \`?keyField=\` or \`?sign=orderer\`.`;
   return { ...rejection, detail: `${rejection.detail.replace(/\.$/, '')}. ${advice}` };
 }
 
-const byteOrderMark = '\ufeff';
-
-/**
- * Parses the JSON of a submission. First it counts brackets, braces and commas: a valid body has
- * few of them, and base64 has none. This rejects a body that would expand into millions of small or
- * nested values before it is parsed.
- */
-export function parseJson(bytes: Buffer, itemsMax: number): { readonly value: unknown } | Problem {
-  if (countByte(bytes, '[', 2) > 1) return schemaProblem('/', 'nested arrays are not allowed');
-  if (countByte(bytes, '{', itemsMax + 1) > itemsMax) return tooManyItems(itemsMax);
-  if (countByte(bytes, ',', itemsMax + 1) > itemsMax) {
-    return schemaProblem('/', 'too many fields');
-  }
-  if (!isUtf8(bytes)) return problem('malformed-body', 'The body is not UTF-8.');
-  const text = bytes.toString();
-  let value: unknown;
-  try {
-    value = JSON.parse(text.startsWith(byteOrderMark) ? text.slice(1) : text);
-  } catch (error) {
-    return problem('malformed-body', `The body is not JSON: ${(error as Error).message}.`);
-  }
-  return hasRepeatedMember(bytes, value) ? schemaProblem('/', 'a field is repeated') : { value };
+/** `path`: the member of the item, with a slash before it. */
+export function itemProblem(origin: Origin | undefined, path: string, detail: string): Problem {
+  const pointer = `${origin === undefined ? '' : `/${origin.index}`}${path}` || '/';
+  const reason = withAdvice(schemaProblem(pointer, detail));
+  return { ...reason, extensions: { ...reason.extensions, ...origin } };
 }
 
-/**
- * Of two members with one name, the parser silently drops the first, and with it a transaction. Each member has a
- * colon, which base64 does not have, so the colons show that. Other colons belong to items that are rejected anyway.
- */
-function hasRepeatedMember(bytes: Buffer, value: unknown): boolean {
-  const items = [value].flat();
-  if (countByte(bytes, ':', items.length + 1) <= items.length) return false;
-  const members = items.flatMap((item) => (isObject(item) ? Object.entries(item) : [[item]]));
-  const isPlain = (text: unknown): boolean => typeof text === 'string' && !text.includes(':');
-  return (
-    members.flat().every(isPlain) && countByte(bytes, ':', members.length + 1) > members.length
-  );
-}
-
-function countByte(bytes: Buffer, character: string, countMax: number): number {
-  const byte = character.charCodeAt(0);
-  let count = 0;
-  for (
-    let position = bytes.indexOf(byte);
-    position >= 0 && count < countMax;
-    position = bytes.indexOf(byte, position + 1)
-  ) {
-    count++;
-  }
-  return count;
-}
-
-const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
-export const hasData = (item: unknown): boolean => isObject(item) && 'data' in item;
-export const hasEnvelope = (item: unknown): boolean => isObject(item) && 'envelope' in item;
-
-/** Characters of an unknown member that a problem repeats. */
-const nameLengthMax = 100;
-
-/** Returns the bytes of the item's envelope or data. `pointer`: the place of the item in the body, for problems. */
-export function parseItem(item: unknown, pointer: string): Uint8Array | Problem {
-  const members = isObject(item) ? Object.entries(item) : [];
-  const [member] = members;
-  if (member === undefined || members.length > 1) {
-    const detail = 'must be an object with one field, envelope or data';
-    return withAdvice(schemaProblem(pointer || '/', detail));
-  }
-  const [name, value] = member;
-  const memberPointer = `${pointer}/${name.slice(0, nameLengthMax)}`;
-  if (name !== 'envelope' && name !== 'data')
-    return withAdvice(schemaProblem(memberPointer, 'unknown field'));
-  const bytes = typeof value === 'string' ? fromBase64(value) : undefined;
+/** The value must pass `isItem`. */
+export function parseItem(
+  json: ParsedJson,
+  markCount: number,
+  origin: Origin | undefined,
+): Item | Problem {
+  const item = json.value as Readonly<Record<string, unknown>>;
+  const names = Object.keys(item);
+  const unknown = names.find((name) => !itemMembers.includes(name));
+  if (unknown !== undefined)
+    return itemProblem(origin, `/${unknown.slice(0, nameLengthMax)}`, 'unknown field of an item');
+  const isSigned = 'envelope' in item;
+  if (isSigned ? names.length > 1 : !('data' in item))
+    return itemProblem(origin, '', `must have only envelope, or data and perhaps ${keyMember}`);
+  const name = isSigned ? 'envelope' : 'data';
+  const text = item[name];
+  const bytes = typeof text === 'string' ? fromBase64(text) : undefined;
   if (bytes === undefined) {
     const detail = 'must be base64 in the standard alphabet, with padding and without line breaks';
-    return withAdvice(schemaProblem(memberPointer, detail));
+    return itemProblem(origin, `/${name}`, detail);
   }
-  return bytes;
+  const key = keyMember in item ? readOwnKey(json, keyMember, origin) : undefined;
+  if (key !== undefined && 'kind' in key) return key;
+  // Of two members with one name, the parser silently drops the first, and with it a transaction.
+  if (markCount > 2 * names.length) return itemProblem(origin, '', 'a field is repeated');
+  return { bytes, isSigned, key };
+}
+
+/** The idempotency key in a field of an object. A number counts as it is written, because parsing may round it. */
+export function readOwnKey(
+  { text, value }: ParsedJson,
+  field: string,
+  origin: Origin | undefined,
+): Key | Problem {
+  let key = isObject(value) && Object.hasOwn(value, field) ? value[field] : undefined;
+  if (typeof key === 'number')
+    key = JSON.parse(text, (_name, each, context?: { readonly source?: string }) =>
+      typeof each === 'number' ? context?.source : each,
+    )[field];
+  if (typeof key === 'string' && headerKeyPattern.test(key)) return { text: key, index: 0 };
+  const name = JSON.stringify(field.slice(0, nameLengthMax));
+  const defect =
+    key === undefined
+      ? `lacks the field ${name} with its idempotency key`
+      : `has no idempotency key in the field ${name}, which must be a number or ${headerKeyRule}`;
+  return problem('schema', `${subjectOf(origin)} ${defect}.`, origin);
 }

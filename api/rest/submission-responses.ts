@@ -1,4 +1,7 @@
-/** Turns the results of a submission into its response: the status of one transaction, or a list of items. */
+/**
+ * Turns the results of a submission into its response, for an orderer and for the sidecar. A success means that all
+ * transactions have reached the requested stage. Only an orderer's `envelopeListResponse` can also have rejected ones.
+ */
 
 import { unknownIndex } from '../../ledger/types.ts';
 import type {
@@ -9,28 +12,44 @@ import type {
 } from '../formats/json-types.ts';
 import { isProblem, type Problem, problem, problems, unknownOutcome } from '../http/errors.ts';
 import { type HttpResponse, jsonResponse, noStore } from '../http/responses.ts';
-import type { CancelSignal, ItemResult } from '../port.ts';
-import { placeInSummary, placeJson } from './block-head.ts';
-import type { ChannelContext } from './channel-contexts.ts';
-import type { Outcome, Outcomes } from './idempotency.ts';
-import { waitForCertifiedBlocks } from './read-waits.ts';
+import type { ItemResult, ListResult } from '../port.ts';
+import { placeJson } from './block-head.ts';
+import { type Entry, withOrigin } from './submission-entries.ts';
 
-type AdmittedItem = Extract<ItemResult, { kind: 'admitted' }>;
+export type Accepted = Extract<ItemResult, { kind: 'admitted' }>;
+export type Outcome = Accepted | Problem;
 
-type SubmitQuery = { readonly wait: TransactionStage; readonly results: 'all' | 'refused' };
-type ChannelRequest = { readonly channel: ChannelContext; readonly getSignal: () => CancelSignal };
+export type Answering = {
+  readonly wait: TransactionStage;
+  readonly results: 'all' | 'refused';
+  /** Makes the 503 for transactions that may be ordered, or may have been. */
+  readonly unknownOutcome: typeof unknownOutcome;
+};
+
+/** 200 if the transaction is certified, or decided and that was requested; else 202. */
+const httpStatus = ({ status }: Accepted, wait: TransactionStage): number =>
+  status === 'certified' || (status === 'decided' && wait === 'decided') ? 200 : 202;
+
+const isLate = (result: Accepted, wait: TransactionStage): boolean =>
+  wait !== 'admitted' && httpStatus(result, wait) === 202;
+
+/** The earlier request may still be lost while its transaction has no place. */
+const isDuplicate = ({ duplicate, place }: Accepted): boolean => duplicate && place !== undefined;
+
+const lateListProblem = ({ wait, unknownOutcome }: Answering): Problem =>
+  unknownOutcome(`Not all transactions of the list were ${wait} in time. They may still be.`);
 
 /** `basePath`: the path of the channel, with which the links of the response begin. */
-export async function singleResponse(
-  result: Outcome,
-  request: ChannelRequest,
+export function singleResponse(
+  result: Accepted,
+  block: PlaceJson | undefined,
   basePath: string,
-  wait: TransactionStage,
-): Promise<HttpResponse | Problem> {
-  if (result.kind !== 'admitted')
-    return rejectionProblem(result, request.channel.port.envelopeBytesMax);
-  const { id, status, duplicate } = result;
-  const block = await describePlace(result, request);
+  { wait, unknownOutcome }: Answering,
+): HttpResponse | Problem {
+  const { id, status } = result;
+  if (isLate(result, wait))
+    return unknownOutcome(`The transaction was not ${wait} in time. It may still be.`, { id });
+  const duplicate = isDuplicate(result);
   const body: TransactionJson = { id, status, duplicate, ...(block && { block }) };
   const location = `${basePath}/transactions/${id}`;
   const headers: Record<string, string> = { location, ...noStore };
@@ -38,62 +57,90 @@ export async function singleResponse(
   return jsonResponse(body, headers, httpStatus(result, wait));
 }
 
-/** The place of a certified transaction also has the hash and the time of its block. */
-async function describePlace(
-  { status, place, block }: AdmittedItem,
-  { channel, getSignal }: ChannelRequest,
-): Promise<PlaceJson | undefined> {
-  if (place === undefined) return undefined;
-  if (status !== 'certified') return placeJson(place);
-  if (block !== undefined) return placeInSummary(block, place.index);
-  await waitForCertifiedBlocks(channel, getSignal);
-  return channel.blockCache.readPlace(place);
+/** For a list that succeeds or fails as a whole. It has one outcome for each entry. */
+export function wholeListResponse(
+  entries: readonly Entry[],
+  outcomes: readonly Outcome[],
+  answering: Answering,
+): HttpResponse | Problem {
+  const { wait, results } = answering;
+  if (outcomes.some(isProblem)) return listProblem(entries, outcomes, answering);
+  const accepted = outcomes as readonly Accepted[];
+  if (accepted.some((result) => isLate(result, wait))) return lateListProblem(answering);
+  const items = (results === 'all' ? accepted : []).map((result, index) => ({
+    ...acceptedItemJson(index, result, wait),
+    ...entries[index]!.origin,
+  }));
+  const isPlaced = accepted.every((result) => httpStatus(result, wait) === 200);
+  return jsonResponse(items, countHeaders(accepted.length, 0), isPlaced ? 200 : 202);
 }
 
-/** 200 if the transaction is certified, or decided and that was requested; else 202. */
-function httpStatus({ status }: AdmittedItem, wait: TransactionStage): number {
-  return status === 'certified' || (status === 'decided' && wait === 'decided') ? 200 : 202;
+/** A rejection that no repeat cures comes first. The problem does not deny what has become of the other entries. */
+function listProblem(
+  entries: readonly Entry[],
+  outcomes: readonly Outcome[],
+  { unknownOutcome }: Answering,
+): Problem {
+  const isFinal = (outcome: Outcome): boolean =>
+    isProblem(outcome) && problems[outcome.code].status < 500;
+  const index = outcomes.findIndex(outcomes.some(isFinal) ? isFinal : isProblem);
+  const reason = withOrigin(outcomes[index] as Problem, entries[index]!.origin);
+  const mayBeOrdered = outcomes.some((outcome) =>
+    isProblem(outcome) ? outcome.extensions['outcome'] === 'unknown' : !isDuplicate(outcome),
+  );
+  if (!mayBeOrdered) return reason;
+  const detail = `${reason.detail} Other transactions of the list may be ordered.`;
+  return isFinal(reason)
+    ? problem(reason.code, detail, { ...reason.extensions, outcome: 'unknown' })
+    : unknownOutcome(detail, reason.extensions);
 }
 
-/**
- * `invalidItems`: the items of the request that never reached the channel, by their index in the request.
- * `list` has the results of the others, in the same order. `lineNumbers`: by that index, if the body had lines.
- */
-export function listResponse(
-  list: Outcomes,
-  invalidItems: ReadonlyMap<number, Problem>,
-  { wait, results }: SubmitQuery,
-  lineNumbers?: readonly number[],
-): HttpResponse {
+/** For a list of signed envelopes at an orderer. Clients join unrelated calls into it, so each item has its own result. */
+export function envelopeListResponse(
+  list: ListResult,
+  answering: Answering,
+): HttpResponse | Problem {
+  const { wait, results } = answering;
+  if (!list.isComplete) return lateListProblem(answering);
   const items: ItemJson[] = [];
-  const rejectedCount = list.rejectedCount + invalidItems.size;
-  if (results === 'all' || rejectedCount > 0) {
-    let listIndex = 0;
-    for (let index = 0; index < list.count + invalidItems.size; index++) {
-      const result = invalidItems.get(index) ?? list.item(listIndex++);
-      if (result.kind !== 'admitted') items.push(refusedItemJson(index, rejectionProblem(result)));
-      else if (results === 'all') items.push(admittedItemJson(index, result, wait));
+  if (results === 'all' || list.rejectedCount > 0) {
+    for (let index = 0; index < list.count; index++) {
+      const result = list.item(index);
+      if (result.kind === 'rejected') items.push(refusedItemJson(index, rejectionProblem(result)));
+      else if (isLate(result, wait)) return lateListProblem(answering);
+      else if (results === 'all') items.push(acceptedItemJson(index, result, wait));
     }
   }
-  const headers = {
-    'verbatim-accepted': String(list.admittedCount),
-    'verbatim-rejected': String(rejectedCount),
-    ...noStore,
-  };
-  const body = lineNumbers
-    ? items.map((item) => ({ ...item, line: lineNumbers[item.index] }))
-    : items;
-  return jsonResponse(body, headers, list.isComplete ? 200 : 202);
+  const headers = countHeaders(list.admittedCount, list.rejectedCount);
+  return jsonResponse(withoutOwnDuplicates(items), headers);
 }
 
-function admittedItemJson(index: number, result: AdmittedItem, wait: TransactionStage): ItemJson {
-  const { id, duplicate, place } = result;
+/** Admission calls an envelope a duplicate also if only this list has had it before. */
+function withoutOwnDuplicates(items: readonly ItemJson[]): readonly ItemJson[] {
+  if (!items.some(({ duplicate }) => duplicate)) return items;
+  const newIds = new Set(items.filter(({ duplicate }) => duplicate === false).map(({ id }) => id));
+  return items.map((item) =>
+    item.duplicate && newIds.has(item.id) ? { ...item, duplicate: false } : item,
+  );
+}
+
+const countHeaders = (acceptedCount: number, rejectedCount: number) => ({
+  'verbatim-accepted': String(acceptedCount),
+  'verbatim-rejected': String(rejectedCount),
+  ...noStore,
+});
+
+function acceptedItemJson(index: number, result: Accepted, wait: TransactionStage): ItemJson {
+  const { id, place } = result;
   const block = place && { block: placeJson(place) };
-  return { index, status: httpStatus(result, wait), id, duplicate, ...block };
+  return { index, status: httpStatus(result, wait), id, duplicate: isDuplicate(result), ...block };
 }
 
-function rejectionProblem(result: Exclude<Outcome, AdmittedItem>, limit?: number): Problem {
-  if (isProblem(result)) return result;
+/** `limit`: the size of an envelope that the channel allows. */
+export const outcomeOf = (result: ItemResult, limit: number): Outcome =>
+  result.kind === 'admitted' ? result : rejectionProblem(result, limit);
+
+export function rejectionProblem(result: Exclude<ItemResult, Accepted>, limit?: number): Problem {
   const { code, detail, id, place } = result;
   const extensions = {
     id,
@@ -106,7 +153,7 @@ function rejectionProblem(result: Exclude<Outcome, AdmittedItem>, limit?: number
     : problem(code, detail, extensions);
 }
 
-export function refusedItemJson(index: number, { code, detail, extensions }: Problem): ItemJson {
+function refusedItemJson(index: number, { code, detail, extensions }: Problem): ItemJson {
   const { id, block, outcome } = extensions as Pick<ItemJson, 'id' | 'block'> & {
     outcome?: 'unknown';
   };

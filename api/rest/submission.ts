@@ -1,237 +1,192 @@
 /**
- * Converts the body of a submission to the list that `ChannelPort.submit` takes: envelopes, each
- * preceded by its length. Only the body's format is checked here; the orderer validates the
- * envelopes.
+ * Reads the body of a submission, for an orderer and for the sidecar. Only its format is checked here: nothing is
+ * signed, and no envelope is validated. One malformed item or line rejects the whole body. That may be a document
+ * which spans lines, and those of its lines that are JSON by chance could never be taken back.
  */
 
-import { createTurnQueue } from '../../base/turn-queue.ts';
 import { countItems, encodeList } from '../../ledger/envelope.ts';
 import { type Client, checkRole } from '../access/roles.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
 import { envelopesType, jsonlType, jsonType, ndjsonType } from '../http/media-types.ts';
-import type { ChannelPort } from '../port.ts';
-import { checkJsonData, splitLines } from './json-data.ts';
+import { checkJsonData, type JsonValue, splitJson, splitLines } from './json-data.ts';
+import { type Entry, type Origin, subjectOf } from './submission-entries.ts';
 import {
-  hasData,
-  hasEnvelope,
+  isItem,
+  itemMarksMax,
+  itemProblem,
+  type ParsedJson,
   parseItem,
-  parseJson,
-  tooManyItems,
+  readOwnKey,
   withAdvice,
 } from './submission-items.ts';
-import { toBuffer } from './text.ts';
+import { createPacer, workInTurns } from './submission-pace.ts';
 
-export type Submission = {
-  readonly list: Uint8Array;
-  /** True if the response is the status of one transaction, false if it is a list of results. */
-  readonly isSingle: boolean;
-  /** Items of a JSON array that are not in `list`, by their index in the array. */
-  readonly invalidItems?: ReadonlyMap<number, Problem>;
-  /** For lines of JSON: the number of the line of each item. */
-  readonly lineNumbers?: readonly number[];
+/** `isSingle`: true if the response is the status of one transaction, false if it is a list of results. */
+export type Submission =
+  /** Only signed envelopes, each preceded by its length. */
+  | { readonly kind: 'envelopes'; readonly list: Uint8Array; readonly isSingle: boolean }
+  /** At least one of them is data. */
+  | { readonly kind: 'entries'; readonly entries: readonly Entry[]; readonly isSingle: boolean };
+
+/** What the head of a request says about its body. */
+export type BodyForm = {
+  readonly contentType: string;
+  /** True if the whole body is the data of one transaction, unless it has lines of JSON. */
+  readonly isData: boolean;
+  /** The header `Idempotency-Key`. */
+  readonly key: string | undefined;
+  /** The field in which each JSON value has its own key. */
+  readonly keyField: string | undefined;
 };
 
-type SigningChannel = Pick<ChannelPort, 'envelopeBytesMax' | 'signForClient'>;
-
-type SubmissionOptions = {
+type SubmissionOptions = BodyForm & {
   readonly client: Client;
-  readonly contentType: string;
-  /** True if the whole body is data that this orderer wraps and signs, false if it has envelopes or items. */
-  readonly isData: boolean;
-  /**
-   * Only if the request has an idempotency key: true if the item with this index was submitted before. `list` then has
-   * the data itself, because `idempotency.ts` signs only what is new.
-   */
-  readonly isRepeated?: ((index: number) => Promise<boolean>) | undefined;
+  /** Longer data is not parsed. The caller must reject it, unless it repeats a transaction. */
+  readonly dataBytesMax: number;
   readonly itemsMax: number;
   readonly decodingBytesMax: number;
 };
 
-/** A body of JSON may take several turns of the event loop. */
-export async function readSubmission(
-  channel: SigningChannel,
-  body: Uint8Array,
-  options: SubmissionOptions,
-): Promise<Submission | Problem> {
-  const { contentType, isData, isRepeated, itemsMax } = options;
-  if (body.length === 0) return problem('malformed-body', 'The body is empty.');
-  if (contentType === jsonType)
-    return readInTurns(isData ? readSingle : readJson, channel, body, options);
-  if (contentType === ndjsonType || contentType === jsonlType)
-    return readInTurns(readLines, channel, body, options);
-  if (isRepeated && !isData) return keyWithEnvelopeProblem;
-  if (contentType === envelopesType) {
-    return countItems(body, itemsMax + 1) > itemsMax
-      ? tooManyItems(itemsMax)
-      : { list: body, isSingle: false };
-  }
-  if (!isData) return { list: encodeList([body]), isSingle: true };
-  return readSingle(channel, body, options);
-}
+/** Parsing a JSON value costs as much as decoding this number of bytes, however short it is. */
+const parsingCost = 1 << 10;
+
+export const unsplitProblem = problem('malformed-body', 'The list cannot be split into envelopes.');
 
 const keyWithEnvelopeProblem = schemaProblem(
   'Idempotency-Key',
-  'applies only to data that the orderer signs; to repeat a signed envelope, send the same bytes again',
+  'applies only to data that is not signed yet; to repeat a signed envelope, send the same bytes again',
 );
 
-/** `line`: undefined unless the data is a line of the body. */
-const subjectOf = (line: number | undefined): string =>
-  line === undefined ? 'The data' : `Line ${line}`;
+const tooManyItems = (limit: number): Problem =>
+  problem('too-large', `A list has at most ${limit} transactions.`, { limit });
 
-function checkJson(data: Uint8Array, line?: number): Problem | undefined {
-  const checked = checkJsonData(data);
-  if (checked.kind === 'json') return undefined;
-  const cause = checked.cause === undefined ? '' : `: ${checked.cause}`;
-  return problem('malformed-body', `${subjectOf(line)} ${checked.defect}${cause}.`, { line });
-}
-
-/** The work of one turn of the event loop, in decoded bytes. More would delay consensus. */
-const costPerTurnMax = 1 << 20;
-const waitForTurn = createTurnQueue();
-/** Signing one envelope costs as much as decoding this number of bytes. */
-export const signingCost = 1 << 16;
-
-/** Total size of the bodies that are being decoded, or wait for a turn. */
-let decodingBytes = 0;
-
-/** Adds up the work for one body, and waits for another turn whenever that of one turn is done. */
-export function createPacer(): (cost: number) => Promise<void> | undefined {
-  let sum = 0;
-  return (cost) => {
-    sum += cost;
-    if (sum <= costPerTurnMax) return undefined;
-    sum = 0;
-    return waitForTurn();
-  };
-}
-
-async function readInTurns(
-  read: typeof readJson,
-  channel: SigningChannel,
+/** A body of JSON may take several turns of the event loop. */
+export async function readSubmission(
   body: Uint8Array,
   options: SubmissionOptions,
 ): Promise<Submission | Problem> {
-  if (body.length > costPerTurnMax && decodingBytes + body.length > options.decodingBytesMax)
-    return problem(
-      'pool-full',
-      'The bodies that wait to be decoded have reached the memory limit.',
+  const { contentType, isData, itemsMax, decodingBytesMax } = options;
+  if (body.length === 0) return problem('malformed-body', 'The body is empty.');
+  if (contentType === jsonType && !isData)
+    return workInTurns(body.length, decodingBytesMax, () => readJson(body, options));
+  const hasLines = contentType === ndjsonType || contentType === jsonlType;
+  if (isData || hasLines) {
+    const roleProblem = checkRole(options.client, 'writer');
+    if (roleProblem !== undefined) return roleProblem;
+    if (!hasLines && contentType !== jsonType) return single(dataEntry(body, undefined, options));
+    return workInTurns(body.length, decodingBytesMax, async () =>
+      hasLines ? readLines(body, options) : single(readJsonData(body, undefined, options)),
     );
-  decodingBytes += body.length;
-  try {
-    // Parsing cannot be divided, but each large body can have a turn of its own.
-    if (body.length > costPerTurnMax) await waitForTurn();
-    return await read(channel, body, options);
-  } finally {
-    decodingBytes -= body.length;
   }
+  if (options.key !== undefined) return keyWithEnvelopeProblem;
+  if (contentType !== envelopesType)
+    return { kind: 'envelopes', list: encodeList([body]), isSingle: true };
+  return countItems(body, itemsMax + 1) > itemsMax
+    ? tooManyItems(itemsMax)
+    : { kind: 'envelopes', list: body, isSingle: false };
 }
 
-/** The whole body, which may be a JSON document, is the data of one transaction. */
-async function readSingle(
-  channel: SigningChannel,
-  body: Uint8Array,
+const single = (entry: Entry | Problem): Submission | Problem =>
+  isProblem(entry) ? entry : { kind: 'entries', entries: [entry], isSingle: true };
+
+/** With the key of the request, if that has one. */
+function dataEntry(bytes: Uint8Array, origin: Origin | undefined, { key }: BodyForm): Entry {
+  const index = origin?.index ?? 0;
+  return { bytes, isSigned: false, key: key === undefined ? key : { text: key, index }, origin };
+}
+
+function parseJson(data: Uint8Array, origin: Origin | undefined): ParsedJson | Problem {
+  const checked = checkJsonData(data);
+  if (checked.kind === 'json') return checked;
+  const cause = checked.cause === undefined ? '' : `: ${checked.cause}`;
+  return problem('malformed-body', `${subjectOf(origin)} ${checked.defect}${cause}.`, origin);
+}
+
+/** A JSON value that is data, whatever members it has. */
+function readJsonData(
+  data: Uint8Array,
+  origin: Origin | undefined,
   options: SubmissionOptions,
-): Promise<Submission | Problem> {
-  const isJson = options.contentType === jsonType;
-  const item =
-    checkRole(options.client, 'writer') ?? (await readData(channel, body, options, { isJson }));
-  return isProblem(item) ? item : { list: encodeList([item]), isSingle: true };
+): Entry | Problem {
+  const { keyField, dataBytesMax } = options;
+  const entry = dataEntry(data, origin, options);
+  if (data.length > dataBytesMax) return entry;
+  const json = parseJson(data, origin);
+  if (isProblem(json)) return json;
+  if (keyField === undefined) return entry;
+  const key = readOwnKey(json, keyField, origin);
+  return isProblem(key) ? key : { ...entry, key };
 }
 
-/**
- * Each line is the data of one transaction. One bad line rejects the whole body: it may be a document
- * that spans lines, and those of its lines that are JSON by chance could never be taken back.
- */
+/** Each line is the data of one transaction. */
 async function readLines(
-  channel: SigningChannel,
   body: Uint8Array,
   options: SubmissionOptions,
 ): Promise<Submission | Problem> {
-  const { client, isRepeated, itemsMax } = options;
-  const roleProblem = checkRole(client, 'writer');
-  if (roleProblem !== undefined) return roleProblem;
-  const lines = splitLines(body, itemsMax);
-  if (lines === undefined) return tooManyItems(itemsMax);
+  const lines = splitLines(body, options.itemsMax);
+  if (lines === undefined) return tooManyItems(options.itemsMax);
   if (lines.length === 0) return problem('malformed-body', 'The body has only blank lines.');
   const pace = createPacer();
-  const items: Uint8Array[] = [];
+  const entries: Entry[] = [];
   for (const [index, { number: line, data }] of lines.entries()) {
-    const item = await readData(channel, data, options, { index, line, isJson: true });
-    if (isProblem(item)) return item;
-    items.push(item);
-    await pace(data.length + (isRepeated ? 0 : signingCost));
+    const entry = readJsonData(data, { index, line }, options);
+    if (isProblem(entry)) return entry;
+    entries.push(entry);
+    await pace(parsingCost + data.length);
   }
-  const lineNumbers = lines.map(({ number }) => number);
-  return { list: encodeList(items), isSingle: false, lineNumbers };
+  return { kind: 'entries', entries, isSingle: false };
 }
 
-/**
- * `{"envelope": …}`, `{"data": …}`, or an array of these. An invalid item of an array does not affect
- * the others.
- */
+/** An array is a list. Its elements are all items, or all data, so that the misspelt member of an item is noticed. */
 async function readJson(
-  channel: SigningChannel,
   body: Uint8Array,
   options: SubmissionOptions,
 ): Promise<Submission | Problem> {
-  const { client, isRepeated, itemsMax } = options;
-  const parsed = parseJson(toBuffer(body), itemsMax);
-  if (isProblem(parsed)) return withAdvice(parsed);
-  const isSingle = !Array.isArray(parsed.value);
-  const items: readonly unknown[] = isSingle ? [parsed.value] : (parsed.value as unknown[]);
-  if (items.length === 0) return problem('malformed-body', 'The array is empty.');
-  const roleProblem = items.some(hasData) ? checkRole(client, 'writer') : undefined;
-  if (roleProblem !== undefined) return roleProblem;
-  if (isRepeated && items.some(hasEnvelope)) return keyWithEnvelopeProblem;
-  const envelopes: Uint8Array[] = [];
-  const invalidItems = new Map<number, Problem>();
+  const split = splitJson(body, options.itemsMax);
+  if (split.kind === 'too-many') return tooManyItems(options.itemsMax);
+  if (split.kind === 'malformed')
+    return withAdvice(problem('malformed-body', 'The body is not one complete JSON array.'));
+  const isSingle = split.kind === 'value';
+  const values = isSingle ? [split.value] : split.values;
+  if (values.length === 0) return problem('malformed-body', 'The array is empty.');
   const pace = createPacer();
-  for (const [index, item] of items.entries()) {
-    const bytes = parseItem(item, isSingle ? '' : `/${index}`);
-    const envelope =
-      isProblem(bytes) || !hasData(item)
-        ? bytes
-        : await readData(channel, bytes, options, { index });
-    if (isProblem(envelope)) {
-      if (isSingle) return envelope;
-      invalidItems.set(index, envelope);
-      // Escaping the name that its problem quotes can take as long as a signature.
-      await pace(signingCost);
-      continue;
-    }
-    envelopes.push(envelope);
-    await pace(envelope.length + (hasData(item) && !isRepeated ? signingCost : 0));
+  const entries: Entry[] = [];
+  let hasItems: boolean | undefined;
+  for (const [index, value] of values.entries()) {
+    const origin = isSingle ? undefined : { index };
+    const entry = readJsonValue(value, origin, options);
+    if (isProblem(entry)) return entry;
+    // The bytes of an item are decoded from it.
+    const isFromItem = entry.bytes !== value.data;
+    hasItems ??= isFromItem;
+    if (isFromItem !== hasItems)
+      return itemProblem(origin, '', 'a list has either items with envelope or data, or none');
+    entries.push(entry);
+    await pace(parsingCost + value.data.length);
   }
-  return { list: encodeList(envelopes), isSingle, invalidItems };
+  return entries.every(({ isSigned }) => isSigned)
+    ? { kind: 'envelopes', list: encodeList(entries.map(({ bytes }) => bytes)), isSingle }
+    : { kind: 'entries', entries, isSingle };
 }
 
-/** Returns the envelope that this orderer makes of the data, or with a key the data itself. */
-async function readData(
-  channel: SigningChannel,
-  data: Uint8Array,
-  { isRepeated }: SubmissionOptions,
-  { index = 0, line, isJson }: { index?: number; line?: number; isJson?: boolean },
-): Promise<Uint8Array | Problem> {
-  const [size, limit] = [data.length, channel.envelopeBytesMax];
-  // This comes before signing, which reads the data twice. A repeat gets its first answer, even under a lower limit.
-  if (size > limit && !(await isRepeated?.(index))) {
-    const detail = `${subjectOf(line)} has ${size} bytes; an envelope has at most ${limit}.`;
-    return problem('too-large', detail, { limit, size, line });
-  }
-  const defect = isJson ? checkJson(data, line) : undefined;
-  return defect ?? (isRepeated ? data : signForClient(channel, data));
-}
-
-export function signForClient(
-  channel: SigningChannel,
-  data: Uint8Array,
-  nonce?: Uint8Array,
-): Uint8Array | Problem {
-  return (
-    channel.signForClient(data, nonce) ??
-    problem(
-      'not-a-writer',
-      'This orderer does not sign for clients: send a signed envelope, or set `api.signForClients`.',
-    )
-  );
+function readJsonValue(
+  { data, markCount }: JsonValue,
+  origin: Origin | undefined,
+  options: SubmissionOptions,
+): Entry | Problem {
+  const roleProblem = checkRole(options.client, 'writer');
+  // What cannot be a valid item may expand into millions of values. It is parsed only if it could be ordered as data.
+  const isCostly =
+    markCount > itemMarksMax && (roleProblem !== undefined || data.length > options.dataBytesMax);
+  if (options.keyField !== undefined || isCostly)
+    return roleProblem ?? readJsonData(data, origin, options);
+  const json = parseJson(data, origin);
+  if (isProblem(json)) return withAdvice(json);
+  if (!isItem(json.value)) return roleProblem ?? dataEntry(data, origin, options);
+  const item = parseItem(json, markCount, origin);
+  if (isProblem(item)) return item;
+  if (item.isSigned)
+    return options.key === undefined ? { ...item, origin } : keyWithEnvelopeProblem;
+  const entry = dataEntry(item.bytes, origin, options);
+  return roleProblem ?? { ...entry, key: item.key ?? entry.key };
 }

@@ -1,91 +1,141 @@
 /**
- * Signs the data of a request with the application's key, and submits it. The nonce of an item follows from the
- * `Idempotency-Key` and its index, so a repeat has the ID of the first transaction at every orderer, and is ordered once.
+ * Signs the data of a request with the application's key, and submits it. The nonce of an entry follows from its
+ * idempotency key, so a repeat has the ID of the first transaction at every orderer, and is ordered once. Every list
+ * succeeds or fails as a whole.
  */
 import { writerNonceOf } from '../../api/formats/idempotency-keys.ts';
-import type { ItemJson } from '../../api/formats/json-types.ts';
-import { isProblem, problem } from '../../api/http/errors.ts';
-import { jsonResponse, noStore } from '../../api/http/responses.ts';
+import type { ItemJson, PlaceJson, TransactionJson } from '../../api/formats/json-types.ts';
+import { isProblem, type Problem, problem } from '../../api/http/errors.ts';
 import { readSubmitHead, type SubmitHead } from '../../api/rest/routes/submit.ts';
-import { createPacer, readSubmission, signingCost } from '../../api/rest/submission.ts';
-import { refusedItemJson } from '../../api/rest/submission-responses.ts';
+import { readSubmission, type Submission, unsplitProblem } from '../../api/rest/submission.ts';
+import { type Entry, keyConflictProblem } from '../../api/rest/submission-entries.ts';
+import { createPacer, signingCost } from '../../api/rest/submission-pace.ts';
+import { submitDistinct } from '../../api/rest/submission-repeats.ts';
+import {
+  type Accepted,
+  type Outcome,
+  singleResponse,
+  wholeListResponse,
+} from '../../api/rest/submission-responses.ts';
 import { toHex } from '../../base/text.ts';
-import { hasUnknownOutcome } from '../../client/transport/request.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { hasUnknownOutcome, ProblemError } from '../../client/transport/request.ts';
+import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { computeEnvelopeId, splitList } from '../../ledger/envelope.ts';
-import { type Result, resolveRepeat, submitGroup } from '../client/submit-inputs.ts';
-import { type Handler, knownCode, problemOf } from './handler.ts';
+import { type Context, type Handler, knownCode, problemOf, problemOfRejection } from './handler.ts';
+import { judgeList, unknownOutcome } from './list-judgement.ts';
 
-const { sha256 } = nodeCrypto;
+const { sha256 } = fastestCrypto;
 
-export const submitTransactions: Handler<SubmitHead['query']> = async (
-  request,
-  { client, sign },
-) => {
+export const submitTransactions: Handler<SubmitHead['query']> = async (request, context) => {
   const form = readSubmitHead(request);
   if (isProblem(form)) return form;
-  const { limits } = request.server.api;
-  const { key } = form;
-  // With a key, the list has the data itself. The orderers judge its size, because they know the config.
-  const submission = await readSubmission(
-    { envelopeBytesMax: limits.bodyBytesMax, signForClient: sign },
-    request.body as Uint8Array,
-    {
-      ...limits,
-      ...form,
-      client: request.client,
-      isRepeated: key === undefined ? undefined : async () => false,
-    },
-  );
+  const { itemsMax, decodingBytesMax, bodyBytesMax } = request.server.api.limits;
+  const submission = await readSubmission(request.body as Uint8Array, {
+    ...form,
+    client: request.client,
+    dataBytesMax: bodyBytesMax,
+    itemsMax,
+    decodingBytesMax,
+  });
   if (isProblem(submission)) return submission;
-  const { list, isSingle, invalidItems = new Map(), lineNumbers } = submission;
-  const envelopes = splitList(list);
-  if (envelopes === undefined)
-    return problem('malformed-body', 'The list cannot be split into envelopes.');
-  const indexes = [...Array(envelopes.length + invalidItems.size).keys()].filter(
-    (index) => !invalidItems.has(index),
-  );
-  const pace = createPacer();
-  for (const [row, data] of key === undefined ? [] : envelopes.entries()) {
-    envelopes[row] = sign(data, writerNonceOf(sha256, key!, indexes[row]));
-    await pace(signingCost + data.length);
+  const entries = entriesOf(submission);
+  if (entries === undefined) return unsplitProblem;
+
+  const { client, signal } = context;
+  const { results, timeout: timeoutSeconds } = request.query;
+  const wait = request.query.wait === 'admitted' ? 'admitted' : 'certified';
+  const options = { wait, timeoutSeconds, signal } as const;
+  const answering = { wait, results, unknownOutcome } as const;
+  if (submission.isSingle) {
+    const entry = entries[0]!;
+    const envelope = toEnvelope(entry, context);
+    let result: TransactionJson;
+    try {
+      result = await client.submit(envelope, options);
+    } catch (error) {
+      return singleProblem(error, entry, envelope);
+    }
+    const accepted = toAccepted(result.id, result.status === 'certified', result);
+    return singleResponse(accepted, result.block, request.location.basePath, answering);
   }
 
-  // Only a certified block proves anything, so that is the default here.
-  const wait = /[?&]wait=/.test(request.url) ? request.query.wait : 'certified';
-  const settings = { wait, timeout: request.query.timeout, idempotencyKey: key, lines: true };
-  let results: readonly Result[];
-  try {
-    results = envelopes.length === 0 ? [] : await submitGroup(client, envelopes, settings);
-  } catch (error) {
-    const failure = problemOf(error);
-    if (!isSingle || !hasUnknownOutcome(error)) return failure;
-    const id = toHex(computeEnvelopeId(sha256, envelopes[0]!));
-    return { ...failure, extensions: { ...failure.extensions, id } };
-  }
-  if (key !== undefined) results = results.map(resolveRepeat);
-  if (isSingle) return singleResponse(results[0]!, request.location.basePath);
-
-  const items: ItemJson[] = [...invalidItems].map(([index, each]) => refusedItemJson(index, each));
-  for (const [row, result] of results.entries())
-    items.push(Object.assign({ index: 0 }, result, { index: indexes[row]! }));
-  const refusedCount = items.filter(({ problem }) => problem !== undefined).length;
-  const headers = {
-    'verbatim-accepted': `${items.length - refusedCount}`,
-    'verbatim-rejected': `${refusedCount}`,
-    ...noStore,
-  };
-  const shown = items
-    .filter(({ problem }) => problem !== undefined || request.query.results === 'all')
-    .sort((a, b) => a.index - b.index)
-    .map((item) => ({ ...item, line: lineNumbers?.[item.index] }));
-  const isLate = wait !== 'admitted' && items.some(({ status }) => status === 202);
-  return jsonResponse(shown, headers, isLate ? 202 : 200);
+  const deadlineMs = performance.now() + 1000 * timeoutSeconds;
+  const remainingMs = (): number => Math.max(0, deadlineMs - performance.now());
+  const scope = { channel: client, client: undefined };
+  const outcomes = await submitDistinct(sha256, entries, scope, async (distinct, busy) => {
+    const envelopes: Uint8Array[] = [];
+    const pace = createPacer();
+    for (const entry of distinct) {
+      signal.throwIfAborted();
+      envelopes.push(toEnvelope(entry, context));
+      await pace(entry.isSigned ? 0 : signingCost + entry.bytes.length);
+    }
+    const rejection = (await judgeList(distinct, envelopes, context, remainingMs())) ?? busy;
+    if (rejection !== undefined) return rejection;
+    const items = await client.submitList(envelopes, {
+      ...options,
+      timeoutSeconds: Math.ceil(remainingMs() / 1000),
+    });
+    return items.map((item, row) => itemOutcome(item, distinct[row]!));
+  });
+  return isProblem(outcomes) ? outcomes : wholeListResponse(entries, outcomes, answering);
 };
 
-function singleResponse({ status, id, duplicate, block, problem: why }: Result, basePath: string) {
-  if (why !== undefined)
-    return problem(knownCode(why.code), why.detail, { id, block, outcome: why.outcome });
-  const body = { id, status: status === 200 ? 'certified' : 'admitted', duplicate, block };
-  return jsonResponse(body, { location: `${basePath}/transactions/${id}`, ...noStore }, status);
+/** Undefined if the envelopes cannot be split. */
+function entriesOf(submission: Submission): readonly Entry[] | undefined {
+  if (submission.kind === 'entries') return submission.entries;
+  return splitList(submission.list)?.map((bytes, index) => {
+    const origin = submission.isSingle ? undefined : { index };
+    return { bytes, isSigned: true, key: undefined, origin };
+  });
+}
+
+const toEnvelope = ({ bytes, isSigned, key }: Entry, { sign }: Context): Uint8Array =>
+  isSigned ? bytes : sign(bytes, key && writerNonceOf(sha256, key.text, key.index));
+
+function toAccepted(
+  id: string,
+  isCertified: boolean,
+  { duplicate = false, block }: { readonly duplicate?: boolean; readonly block?: PlaceJson },
+): Accepted {
+  const place = block && { block: Number(block.number), index: block.index };
+  return { kind: 'admitted', id, duplicate, status: isCertified ? 'certified' : 'admitted', place };
+}
+
+function itemOutcome(item: ItemJson, entry: Entry): Outcome {
+  const { status, id, block, problem: why } = item;
+  if (why === undefined) return toAccepted(id!, status === 200, item);
+  const extensions = { id, block, outcome: why.outcome, hasOtherData: why.hasOtherData };
+  return entryProblem(entry, why.code, why.detail, extensions);
+}
+
+function singleProblem(error: unknown, entry: Entry, envelope: Uint8Array): Problem {
+  if (hasUnknownOutcome(error)) {
+    const failure = problemOf(error);
+    const id = toHex(computeEnvelopeId(sha256, envelope));
+    return { ...failure, extensions: { ...failure.extensions, id } };
+  }
+  if (!(error instanceof ProblemError)) throw error;
+  const { type, title, status, instance, code, detail, ...extensions } = error.problem;
+  return entryProblem(entry, code, detail, extensions);
+}
+
+/** For a rejection by the orderers. */
+function entryProblem(
+  { isSigned, key }: Entry,
+  code: string,
+  detail: string,
+  { hasOtherData, ...extensions }: Problem['extensions'],
+): Problem {
+  const { id, block } = extensions;
+  // A verdict on the application's own envelope does not concern the key or the channel of the sidecar.
+  if (isSigned && id !== undefined) return problem(knownCode(code), detail, extensions);
+  if (key === undefined || code !== 'identity-conflict')
+    return problemOfRejection(code, detail, extensions);
+  // The client has compared the data with the first transaction, if it could read that.
+  return hasOtherData
+    ? keyConflictProblem(`${id}`, { block })
+    : unknownOutcome('A transaction has this key, and cannot be compared with the data yet.', {
+        id,
+      });
 }

@@ -65,7 +65,7 @@ def submit(url, genesis_bytes, key, data):
     """Returns the verified receipt."""
     channel = read_config(read_anchor(genesis_bytes)[0]).channel
     envelope = create_envelope(key, channel, data, int(time.time()), os.urandom(24))
-    request(f"{url}/v1/transactions?wait=certified", envelope)
+    request(f"{url}/v1/transactions", envelope)
     receipt = request(f"{url}/v1/transactions/{transaction_id(envelope)}/receipt")
     for restart in verify_receipt(genesis_bytes, receipt).get("restarts", []):
         signers = ", ".join(restart["signers"])

@@ -114,7 +114,7 @@ t.test('final answers: a repeat of data gets its first answer under a lower limi
   await change(smaller);
   t.match((await send('a')).flat(), answers);
   const tooLarge = { code: 'too-large' };
-  t.match(await send('b'), [tooLarge, tooLarge, [{ status: 200 }, { problem: tooLarge }]]);
+  t.match(await send('b'), [tooLarge, { ...tooLarge, line: 2 }, { ...tooLarge, index: 1 }]);
   t.match(
     await first.post(forge(signAt(2))),
     { code: 'identity-conflict' },

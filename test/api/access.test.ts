@@ -45,7 +45,7 @@ async function post(
   agent?: Agent,
 ) {
   const options = { method: 'POST', headers: { 'content-type': type, ...headers }, agent };
-  const sent = request(`${url}/v1/transactions`, options).end(body);
+  const sent = request(`${url}/v1/transactions?wait=admitted`, options).end(body);
   const [response] = (await once(sent, 'response')) as [IncomingMessage];
   const { code } = JSON.parse(await text(response));
   return {

@@ -38,7 +38,7 @@ t.test('HTTP server: both paths give one answer to an unusual head', async (t) =
       const lines = Object.values({ ...usual, ...changes }).join('\r\n');
       const client = new RawHttpConnection(tcpPort);
       await client
-        .send(`POST /v1/transactions HTTP/1.1\r\n${lines}\r\n${more}\r\nab`)
+        .send(`POST /v1/transactions?wait=admitted HTTP/1.1\r\n${lines}\r\n${more}\r\nab`)
         .waitFor(/\r\n\r\n/);
       t.match(client.received, `HTTP/1.1 ${status} `, JSON.stringify([changes, more]));
       client.socket.destroy();
@@ -125,14 +125,17 @@ t.test('submission: JSON bodies that wait for their turn are limited together', 
     client,
     contentType: 'application/json',
     isData: false,
+    key: undefined,
+    keyField: undefined,
+    dataBytesMax: 1 << 20,
     itemsMax: 1,
     decodingBytesMax: 128 << 20,
   };
   const submit = (count: number) =>
-    Promise.all(Array.from({ length: count }, () => readSubmission({} as never, body, options)));
-  // A body that has room is read, and rejected for its nested arrays. The next one has no room.
+    Promise.all(Array.from({ length: count }, () => readSubmission(body, options)));
+  // A body that has room is read, and rejected because its arrays do not end. The next one has no room.
   const bodiesWithRoom = Math.floor(options.decodingBytesMax / body.length);
   const results = await submit(bodiesWithRoom + 1);
-  t.has(results.slice(-2), [{ code: 'schema' }, { code: 'pool-full' }]);
-  t.has(await submit(1), [{ code: 'schema' }]);
+  t.has(results.slice(-2), [{ code: 'malformed-body' }, { code: 'pool-full' }]);
+  t.has(await submit(1), [{ code: 'malformed-body' }]);
 });

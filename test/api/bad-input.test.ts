@@ -93,20 +93,21 @@ const bodies: Record<string, readonly [string, string | Uint8Array, string]> = {
   'JSON in Latin-1': [json, Buffer.from('{"dätä":""}', 'latin1'), 'malformed-body'],
   'a list that cannot be split': [packed, concat([encodeList([good]), bytes(9)]), 'malformed-body'],
   'a list with a padded length': [packed, bytes(0x81, 0, 1), 'malformed-body'],
-  'an unknown member': [json, '{"envelop":""}', 'schema'],
+  'an unknown member': [json, '{"envelope":"","key":""}', 'schema'],
+  'a misspelt member among items': [json, '[{"data":""},{"envelop":""}]', 'schema'],
+  'a member with a capital': [json, '{"Data":"YQ=="}', 'schema'],
   'two members': [json, '{"envelope":"","data":""}', 'schema'],
-  'no member': [json, '{}', 'schema'],
+  'only a key': [json, '{"idempotencyKey":"k"}', 'schema'],
+  'a key for an envelope': [json, '{"envelope":"","idempotencyKey":"k"}', 'schema'],
   'a number for bytes': [json, '{"data":1}', 'schema'],
-  'a string instead of an object': [json, '"data"', 'schema'],
-  null: [json, 'null', 'schema'],
   'base64 without padding': [json, '{"data":"YQ"}', 'schema'],
   'base64 for URLs': [json, '{"data":"_-8="}', 'schema'],
   'base64 with non-zero spare bits': [json, '{"data":"YR=="}', 'schema'],
   'base64 with a line break': [json, '{"data":"YWJj\\nYWJj"}', 'schema'],
   'a lone surrogate': [json, '{"data":"\\ud800"}', 'schema'],
-  'a member named __proto__': [json, '{"__proto__":"YQ=="}', 'schema'],
-  'deep JSON': [json, '['.repeat(100_000), 'schema'],
-  'very many members': [json, `{${repeat(1000, '"a":1')}}`, 'schema'],
+  'a member named __proto__': [json, '{"data":"","__proto__":"YQ=="}', 'schema'],
+  'deep JSON': [json, '['.repeat(100_000), 'malformed-body'],
+  'very many members': [json, `{${repeat(1000, '"data":""')}}`, 'schema'],
   'too many items in JSON': [json, JSON.stringify(repeat(itemsMax + 1, { data: '' })), 'too-large'],
   'too many items in a list': [packed, encodeList(repeat(itemsMax + 1, bytes(1))), 'too-large'],
   'too many bytes': [octets, Buffer.alloc(100_001), 'too-large'],
@@ -214,7 +215,7 @@ t.test('submit: rejects other encodings than gzip', async (t) => {
   port.main.seal();
   t.equal(port.main.height, 1);
   headers['content-encoding'] = 'Identity';
-  t.equal((await app.inject(packed)).statusCode, 202);
+  t.equal((await app.inject(packed)).statusCode, 200);
 });
 
 t.test('routes: unsupported methods and media types get 405 and 406', async (t) => {
@@ -250,8 +251,12 @@ t.test('problems: a quoted text cannot act on a terminal, or disguise itself', a
   const { detail, errors } = (await app.inject(`/v1/chain?${encodeURIComponent(text)}=1`)).json();
   t.ok(detail.startsWith(escaped), detail);
   t.equal(errors[0].pointer, escaped);
-  const list = await app.inject({ method: 'POST', url: '/v1/transactions', body: [{ [text]: 1 }] });
-  t.ok(list.json()[0].problem.detail.startsWith(`/0/${escaped}`), list.body);
+  const list = await app.inject({
+    method: 'POST',
+    url: '/v1/transactions',
+    body: [{ data: '', [text]: 1 }],
+  });
+  t.ok(list.json().detail.startsWith(`/0/${escaped}`), list.body);
 });
 
 t.test('problems: extensions that a sidecar passes on write nothing into a header', async (t) => {

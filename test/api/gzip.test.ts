@@ -6,7 +6,7 @@ import { Writer } from '../support/fake-port.ts';
 import { createTestApi, startTestApi, type TestApi } from '../support/test-api.ts';
 import { until } from '../support/until.ts';
 
-async function post({ app }: TestApi, payload: Buffer, query = '') {
+async function post({ app }: TestApi, payload: Buffer, query = '?wait=admitted') {
   const headers = { 'content-type': 'text/plain', 'content-encoding': 'gzip' };
   const url = `/v1/transactions${query}`;
   return (await app.inject({ method: 'POST', url, headers, payload })).json();

@@ -1,42 +1,46 @@
 import t from 'tap';
 import type { Client } from '../../api/access/roles.ts';
+import type { ItemJson } from '../../api/formats/json-types.ts';
 import { readSubmission } from '../../api/rest/submission.ts';
 import { toHex } from '../../base/text.ts';
 import { createEnvelope } from '../../client/sign/create-envelope.ts';
 import { parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
-import { FakeChannel, Writer } from '../support/fake-port.ts';
+import { Writer } from '../support/fake-port.ts';
 import { createTestApi, type TestApi } from '../support/test-api.ts';
 import { until } from '../support/until.ts';
 import { bearer, startGuardedApi } from './guarded-api.ts';
 
 const base64 = (data: string | Uint8Array): string => Buffer.from(data).toString('base64');
 
-function post({ app }: TestApi, key: string, payload: string | object, query = '') {
+function post({ app }: TestApi, key: string, payload: string | object, query = '?wait=admitted') {
   const type = typeof payload === 'string' ? 'text/plain' : 'application/json';
   const headers = { 'idempotency-key': key, 'content-type': type };
   return app.inject({ method: 'POST', url: `/v1/transactions${query}`, headers, payload });
 }
 
-t.test('idempotency: a repeat is a duplicate at every stage, other data a conflict', async (t) => {
-  const api = createTestApi(t, { sealing: 'by hand' });
-  const { main } = api.port;
-  const { id } = (await post(api, 'k"1', 'a')).json();
-  const duplicate = { id, duplicate: true };
-  const conflict = { status: 409, code: 'idempotency-conflict', id };
-  t.match((await post(api, '"k\\"1"', 'a')).json(), { ...duplicate, status: 'admitted' });
-  t.match((await post(api, 'k"1', 'b')).json(), conflict);
-  const joined = post(api, 'k"1', { data: base64('a') }, '?wait=certified').then((r) => r.json());
-  await until(() => main.waitingSubmissions === 1);
-  main.decide();
-  t.equal((await post(api, 'k"1', 'a', '?timeout=0')).json().code, 'catching-up');
-  const decided = post(api, 'k"1', 'a').then((response) => response.json());
-  await until(() => main.heightCallbacks.size === 1);
-  main.seal();
-  const certified = { ...duplicate, status: 'certified', block: { number: '1', index: 0 } };
-  t.match([await joined, await decided], [certified, certified]);
-  t.match((await post(api, 'k"1', 'b')).json(), { ...conflict, block: { number: '1' } });
-  t.equal(main.signedCount, 1);
-});
+t.test(
+  'idempotency: a repeat has the first ID at every stage, other data is a conflict',
+  async (t) => {
+    const api = createTestApi(t, { sealing: 'by hand' });
+    const { main } = api.port;
+    const { id } = (await post(api, 'k"1', 'a')).json();
+    const duplicate = { id, duplicate: true };
+    const conflict = { status: 409, code: 'idempotency-conflict', id };
+    t.match((await post(api, '"k\\"1"', 'a')).json(), { id, duplicate: false, status: 'admitted' });
+    t.match((await post(api, 'k"1', 'b')).json(), conflict);
+    const joined = post(api, 'k"1', { data: base64('a') }, '?wait=certified').then((r) => r.json());
+    await until(() => main.waitingSubmissions === 1);
+    main.decide();
+    t.equal((await post(api, 'k"1', 'a', '?timeout=0')).json().code, 'catching-up');
+    const decided = post(api, 'k"1', 'a').then((response) => response.json());
+    await until(() => main.heightCallbacks.size === 1);
+    main.seal();
+    const certified = { ...duplicate, status: 'certified', block: { number: '1', index: 0 } };
+    t.match([await joined, await decided], [certified, certified]);
+    t.match((await post(api, 'k"1', 'b')).json(), { ...conflict, block: { number: '1' } });
+    t.equal(main.signedCount, 1);
+  },
+);
 
 t.test('idempotency: the nonce of a key is the same in every version', async (t) => {
   const api = createTestApi(t);
@@ -81,15 +85,14 @@ t.test('idempotency: each position of an array has an identity of its own', asyn
   const item = (data: string) => ({ data: base64(data) });
   const send = async (...items: object[]) =>
     (await post(api, 'k', items, '?wait=certified')).json();
-  const first = await send(item('a'), { data: '?' }, item('a'), item(''));
-  t.not(first[0].id, first[2].id);
-  t.match(await send(item('a'), item('b'), item('c'), item('')), [
-    { index: 0, status: 200, id: first[0].id, duplicate: true },
-    { index: 1, status: 200, duplicate: false },
-    { index: 2, status: 409, id: first[2].id, problem: { code: 'idempotency-conflict' } },
-    { index: 3, status: 200, id: first[3].id, duplicate: true },
-  ]);
-  t.match(await send({ other: '' }), [{ index: 0, status: 400 }]);
+  const first: ItemJson[] = await send(item('a'), item(''), item('a'));
+  t.equal(new Set(first.map(({ id }) => id)).size, 3);
+  const longer: ItemJson[] = await send(item('a'), item(''), item('a'), item('b'));
+  t.strictSame(
+    longer.slice(0, 3),
+    first.map((each) => ({ ...each, duplicate: true })),
+  );
+  t.equal(longer[3]!.duplicate, false);
 });
 
 t.test('idempotency: invalid keys, and keys for signed envelopes, are rejected', async (t) => {
@@ -152,20 +155,23 @@ t.test('look-up: finds the data that a writer has signed, by its public key', as
 });
 
 t.test('submission: data needs the role writer, and an envelope needs none', async (t) => {
-  const channel = new FakeChannel({});
   const client: Client = { name: 'viewer', roles: new Set(['reader']) };
   const read = (contentType: string, body: string) =>
-    readSubmission(channel, Buffer.from(body), {
+    readSubmission(Buffer.from(body), {
       client,
       contentType,
       isData: contentType === 'text/plain',
+      key: undefined,
+      keyField: undefined,
+      dataBytesMax: 100,
       itemsMax: 9,
       decodingBytesMax: 1 << 20,
     });
   const refusal = { code: 'not-a-writer', extensions: { role: 'writer' } };
   t.match(await read('text/plain', 'a'), refusal);
+  for (const body of ['{"a":1}', '[[1,2,3,4,5,6,7,8]]'])
+    t.match(await read('application/json', body), refusal);
   t.match(await read('application/json', '[{"envelope":"YQ=="},{"data":"YQ=="}]'), refusal);
-  t.equal(channel.signedCount, 0);
   t.match(await read('application/json', '{"envelope":"YQ=="}'), { isSingle: true });
 });
 

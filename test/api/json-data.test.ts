@@ -1,7 +1,8 @@
 /** JSON documents and lines of JSON as the data of transactions. */
 import t from 'tap';
-import { splitLines } from '../../api/rest/json-data.ts';
+import { splitJson, splitLines } from '../../api/rest/json-data.ts';
 import { schemas } from '../../api/rest/schemas.ts';
+import { attempt } from '../../base/attempt.ts';
 import { isValid } from '../support/json-schema.ts';
 import { createTestApi, startTestApi, type TestApi } from '../support/test-api.ts';
 
@@ -61,7 +62,8 @@ t.test('JSON data: a bad line is named by its number, and nothing is submitted',
     [ndjson, Buffer.from('1\n"é"', 'latin1'), malformed(/^Line 2 is not UTF-8/, 2)],
     [ndjson, Buffer.from('\ufeff1\n', 'utf16le'), malformed(/^Line 1 is not UTF-8/, 1)],
     [ndjson, `1\n${'['.repeat(65)}${']'.repeat(65)}`, malformed(/^Line 2 is nested/, 2)],
-    [ndjson, `1\n"${'x'.repeat(999)}"`, { status: 413, line: 2, detail: /^Line 2 has 1001 bytes/ }],
+    [ndjson, `1\n"${'x'.repeat(999)}"`, { status: 413, line: 2, detail: /^Line 2: .* 1001 bytes/ }],
+    [ndjson, `1\n"${'x'.repeat(990)}"`, { status: 413, line: 2, limit: 1000 }],
     [ndjson, '1\n'.repeat(6), { status: 413, limit: 5 }],
     [ndjson, '\r\n \n', malformed(/only blank lines/)],
     [json, '1\n2', malformed(/data is not JSON/)],
@@ -70,7 +72,6 @@ t.test('JSON data: a bad line is named by its number, and nothing is submitted',
   for (const [type, body, problem] of cases) t.match(await post(api, type, body), problem);
   api.port.main.seal();
   t.equal(api.port.main.height, 1);
-  t.match(await post(api, ndjson, `\n"${'x'.repeat(990)}"`), [{ line: 2, status: 413 }]);
   const unsigned = createTestApi(t, { signsForClients: false });
   for (const type of [json, ndjson])
     t.equal((await post(unsigned, type, '1')).code, 'not-a-writer');
@@ -82,31 +83,73 @@ t.test('JSON data: with an idempotency key, a repeat adds only the new lines', a
   t.match(await post(api, json, '{"a":1}', 'document'), { id, duplicate: true });
   t.match(await post(api, json, '{"a":2}', 'document'), { code: 'idempotency-conflict' });
   await post(api, ndjson, '1\n1\n2', 'lines');
-  t.match(await post(api, ndjson, '1\r\n1\r\n\r\n7\r\n3\r\n', 'lines'), [
+  t.match(await post(api, ndjson, '1\r\n1\r\n\r\n2\r\n3\r\n', 'lines'), [
     { line: 1, duplicate: true },
     { line: 2, duplicate: true },
-    { line: 4, problem: { code: 'idempotency-conflict' } },
+    { line: 4, duplicate: true },
     { line: 5, duplicate: false },
   ]);
   t.strictSame(await storedData(api), ['{"a":1}', '1', '1', '2', '3']);
 });
 
-t.test('JSON data: is never guessed, and the refusal names the way', async (t) => {
-  const { app, port } = createTestApi(t);
+const postJson = async ({ app }: TestApi, payload: string) => {
   const headers = { 'content-type': json };
-  const bodies = ['{"a":1}', '{"a":1,"b":2}', '{"data":{}}', '[{"a":1}]', '[[1]]', '{}\n{}', '7'];
-  for (const payload of bodies) {
-    const { body } = await app.inject({
-      method: 'POST',
-      url: '/v1/transactions',
-      headers,
-      payload,
-    });
-    t.match(body, /\?sign=orderer.*application\/x-ndjson/, payload);
-  }
-  t.equal(port.main.signedCount, 0);
-  for (const url of ['/openapi.json', '/docs'])
-    t.match((await app.inject(url)).body, /any JSON document.*application\/x-ndjson/s, url);
+  return app.inject({ method: 'POST', url: '/v1/transactions', headers, payload });
+};
+
+t.test('JSON data: needs no parameter, and an array is a list', async (t) => {
+  const api = createTestApi(t);
+  const documents = [' {"a": 1.0}\n', '{}', 'null', '"data"', '{"id":1,"data":{"a":"b"}}'];
+  for (const document of documents)
+    t.equal((await postJson(api, document)).json().status, 'certified', document);
+  const elements = ['{"log": "a, ]\\"}\\\\"}', '[1,\n[2]]', '12345678901234567890', '"é"'];
+  const list = await postJson(api, `\ufeff [ ${elements.join(' ,\r\n')}\t]\n`);
+  t.equal(list.headers['verbatim-accepted'], '4');
+  t.strictSame(await storedData(api), [...documents, ...elements]);
+});
+
+t.test(
+  'JSON data: what resembles an item is not ordered, and the refusal names the way',
+  async (t) => {
+    const api = createTestApi(t);
+    const bodies = [
+      ...['{"envelope":"!"}', '{"data":"hello"}', '{"data":null}', '{"data":{"type":"Buffer"}}'],
+      ...['{"data":"YQ==","idempotency_key":"k"}', '{"idempotencyKey":"k","order":17}'],
+      ...['[{"a":1},{"data":"YQ=="}]', '{}\n{}', '[1]\n[2]', '[1,]', '[1', '[1}', '[,]'],
+    ];
+    for (const body of bodies) {
+      const { status, detail } = (await postJson(api, body)).json();
+      t.equal(status, 400, body);
+      t.match(detail, /application\/x-ndjson.*\?sign=orderer/, body);
+    }
+    t.equal(api.port.main.signedCount, 0);
+    for (const url of ['/openapi.json', '/docs'])
+      t.match((await api.app.inject(url)).body, /any JSON document.*application\/x-ndjson/s, url);
+  },
+);
+
+t.test('JSON data: an array is split as the parser splits it', async (t) => {
+  const alphabet = ['[', ']', ',', ',', '1', '1', '"', '"a"', '\\', ' ', '{}', '{"a":', '}', '[]'];
+  let seed = 7;
+  const random = (bound: number): number => {
+    seed = (seed * 48_271) % 2_147_483_647;
+    return seed % bound;
+  };
+  const parseAll = (text: string) => attempt(() => JSON.parse(text));
+  const parseEach = (text: string) => {
+    const split = splitJson(Buffer.from(text), 99);
+    if (split.kind !== 'array') return undefined;
+    return attempt(() => split.values.map(({ data }) => JSON.parse(String(data))));
+  };
+  const texts = Array.from({ length: 20_000 }, () => {
+    const parts = Array.from({ length: random(7) }, () => alphabet[random(alphabet.length)]);
+    return `[${parts.join('')}]`;
+  });
+  t.ok(texts.filter(parseAll).length > 2_000);
+  t.strictSame(
+    texts.filter((text) => JSON.stringify(parseEach(text)) !== JSON.stringify(parseAll(text))),
+    [],
+  );
 });
 
 t.test('JSON data: lines are split as a regular expression splits them', async (t) => {
@@ -140,5 +183,5 @@ t.test('JSON submission: a repeated member drops no transaction silently', async
   const twice = '{"data":"YQ==","data":"Yg=="}';
   for (const body of [twice, `[{"data":"YQ=="},${twice}]`])
     t.match(await send(body), { status: 400, detail: /a field is repeated/ });
-  t.match(await send('[{"data":"a:b"},{"data":"YQ=="}]'), [{ status: 400 }, { id: String }]);
+  t.equal((await send('{"data":"YQ==","idempotencyKey":"a:b,{["}')).status, 'certified');
 });

@@ -109,7 +109,12 @@ t.test('transactions: status, envelope and receipt', async (t) => {
   const { app, port } = createTestApi(t, { sealing: 'by hand' });
   const url = `/v1/transactions/${transactionIdOf(b)}`;
   const headers = { 'content-type': 'application/octet-stream' };
-  await app.inject({ method: 'POST', url: '/v1/transactions', headers, payload: Buffer.from(b) });
+  await app.inject({
+    method: 'POST',
+    url: '/v1/transactions?wait=admitted',
+    headers,
+    payload: Buffer.from(b),
+  });
   t.same((await app.inject(url)).json(), { id: transactionIdOf(b), status: 'admitted' });
   const early = await app.inject(`${url}/receipt`);
   t.equal(early.statusCode, 404);

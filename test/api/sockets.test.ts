@@ -119,7 +119,7 @@ t.test('HTTP server: an HTTP/1.0 client gets no 100 Continue', async (t) => {
   const old = submitRequest()
     .replace('HTTP/1.1', 'HTTP/1.0')
     .replace('\r\n', '\r\nExpect: 100-continue\r\n');
-  t.match(await new RawHttpConnection(tcpPort).send(old).waitForClose(), /^HTTP\/1\.1 202 /);
+  t.match(await new RawHttpConnection(tcpPort).send(old).waitForClose(), /^HTTP\/1\.1 200 /);
 });
 
 t.test('HTTP server: a full pool rejects a submission before its body is sent', async (t) => {
@@ -271,7 +271,7 @@ t.test('HTTP server: on shutdown, waiting requests and streams get a final respo
   const idle = new RawHttpConnection(tcpPort).send('GET /livez HTTP/1.1\r\nHost: x\r\n\r\n');
   await idle.waitFor(/"pass"/);
   await app.close();
-  t.match(await waiter.waitForClose(), /^HTTP\/1\.1 202 .*connection: close.*"status":"admitted"/s);
+  t.match(await waiter.waitForClose(), /^HTTP\/1\.1 503 .*connection: close.*"outcome":"unknown"/s);
   t.match(await stream.waitForClose(), 'event: resume\ndata: {"from":"1","reason":"restart"}');
   await idle.waitForClose();
 });

@@ -59,7 +59,7 @@ t.test('submission connection: responds like the HTTP server of Node', async (t)
   const listType = 'application/vnd.verbatim.envelopes';
   const requests: Record<string, Request> = {
     'an envelope': { body: envelope },
-    'a certified envelope': { query: '?wait=certified', body: latin1(writer.envelope('2')) },
+    'an envelope with a query': { query: '?timeout=5', body: latin1(writer.envelope('2')) },
     'a list': { type: listType, body: list },
     'an invalid envelope': { body: 'hello' },
     'an unknown parameter': { query: '?wiat=certified', body: envelope },
@@ -96,7 +96,7 @@ t.test(
     const client = new RawHttpConnection(tcpPort);
     const [socket] = await accepted;
     const counts = { served: 0, inThisTurn: 0, inOneTurnMax: 0, bytesAheadMax: 0 };
-    const text = requestText({ body: latin1(writer.envelope('again')) });
+    const text = requestText({ query: '?wait=admitted', body: latin1(writer.envelope('again')) });
     const { submit } = port.main;
     port.main.submit = async (...parameters) => {
       counts.bytesAheadMax = Math.max(
@@ -153,7 +153,7 @@ t.test(
     const submission = requestText({ body: latin1(writer.envelope('first')) });
     const longer = requestText({ body: latin1(writer.envelope('first')) }, 'Accept: text/html\r\n');
     const sameHead = requestText({ body: latin1(writer.envelope('other')) });
-    await client.send(submission + sameHead + longer).waitFor(/ 202 .* 202 .* 406 /s);
+    await client.send(submission + sameHead + longer).waitFor(/ 200 .* 200 .* 406 /s);
     client.socket.destroy();
   },
 );
@@ -187,7 +187,7 @@ t.test('submission connection: large bodies arrive in parts, within a budget', a
     });
     for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
     for (const { client, text } of clients) {
-      await client.send(`${text.slice(70_000)}${text}`).waitFor(/"index":9.*"index":9/s);
+      await client.send(`${text.slice(70_000)}${text}`).waitFor(/"index":9,.*"index":9,.*\]/s);
       t.equal(client.received.match(/"duplicate":false/g)?.length, 10);
       t.equal(client.received.match(/"duplicate":true/g)?.length, 10);
       client.socket.destroy();

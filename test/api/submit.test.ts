@@ -9,38 +9,41 @@ const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base6
 const octets = { 'content-type': 'application/octet-stream' };
 const envelopes = { 'content-type': 'application/vnd.verbatim.envelopes' };
 
-t.test('submit: an envelope is admitted at once, and certified with wait=certified', async (t) => {
-  const { app } = createTestApi(t);
-  const envelope = writer.envelope('hello');
-  const id = transactionIdOf(envelope);
-  const url = '/v1/transactions';
+t.test(
+  'submit: an envelope is certified by default, and admitted with wait=admitted',
+  async (t) => {
+    const { app } = createTestApi(t);
+    const envelope = writer.envelope('hello');
+    const id = transactionIdOf(envelope);
+    const url = '/v1/transactions';
 
-  const admitted = await app.inject({
-    method: 'POST',
-    url,
-    payload: { envelope: base64(envelope) },
-  });
-  t.equal(admitted.statusCode, 202);
-  t.same(admitted.json(), { id, status: 'admitted', duplicate: false });
-  t.equal(admitted.headers.location, `/v1/transactions/${id}`);
+    const admitted = await app.inject({
+      method: 'POST',
+      url: `${url}?wait=admitted`,
+      payload: { envelope: base64(envelope) },
+    });
+    t.equal(admitted.statusCode, 202);
+    t.same(admitted.json(), { id, status: 'admitted', duplicate: false });
+    t.equal(admitted.headers.location, `/v1/transactions/${id}`);
 
-  const payload = Buffer.from(envelope);
-  const certified = await app.inject({
-    method: 'POST',
-    url: `${url}?wait=certified`,
-    headers: octets,
-    payload,
-  });
-  t.equal(certified.statusCode, 200);
-  t.match(certified.json(), {
-    id,
-    status: 'certified',
-    duplicate: true,
-    block: { number: '1', index: 0, hash: /^[0-9a-f]{64}$/, time: '2026-01-05T10:00:01.000Z' },
-  });
-  t.equal(certified.headers.link, `</v1/transactions/${id}/receipt>; rel="receipt"`);
-  t.equal(certified.headers['verbatim-height'], '2');
-});
+    const payload = Buffer.from(envelope);
+    const certified = await app.inject({
+      method: 'POST',
+      url,
+      headers: octets,
+      payload,
+    });
+    t.equal(certified.statusCode, 200);
+    t.match(certified.json(), {
+      id,
+      status: 'certified',
+      duplicate: true,
+      block: { number: '1', index: 0, hash: /^[0-9a-f]{64}$/, time: '2026-01-05T10:00:01.000Z' },
+    });
+    t.equal(certified.headers.link, `</v1/transactions/${id}/receipt>; rel="receipt"`);
+    t.equal(certified.headers['verbatim-height'], '2');
+  },
+);
 
 t.test('submit: a decided transaction has a position, but no block hash yet', async (t) => {
   const { app, port } = createTestApi(t, { sealing: 'by hand' });
@@ -59,24 +62,29 @@ t.test('submit: a decided transaction has a position, but no block hash yet', as
   t.match(headers.location, /^\/v1\/channels\/main\/transactions\//);
 });
 
-t.test('submit: after a timeout, the response is 202 with the stage reached', async (t) => {
+t.test('submit: after a timeout, the outcome of every form is unknown', async (t) => {
   const { app } = createTestApi(t, { sealing: 'by hand' });
-  const url = '/v1/transactions?wait=certified&timeout=0';
-  const one = await app.inject({
-    method: 'POST',
-    url,
-    headers: octets,
-    payload: Buffer.from(writer.envelope('a')),
-  });
-  t.equal(one.statusCode, 202);
-  t.equal(one.json().status, 'admitted');
-  const payload = Buffer.from(encodeList([writer.envelope('b')]));
-  const list = await app.inject({ method: 'POST', url, headers: envelopes, payload });
-  t.equal(list.statusCode, 202);
-  t.match(list.json(), [{ index: 0, status: 202 }]);
+  const envelope = writer.envelope('a');
+  const rejected = writer.envelope('c', { channel: 'elsewhere' });
+  const requests = [
+    [octets, envelope, transactionIdOf(envelope)],
+    [envelopes, encodeList([writer.envelope('b'), rejected]), undefined],
+    [{ 'content-type': 'application/x-ndjson' }, Buffer.from('1\n2'), undefined],
+  ] as const;
+  for (const query of ['', '&wait=decided', '&results=refused']) {
+    for (const [headers, body, expectedId] of requests) {
+      const url = `/v1/transactions?timeout=0${query}`;
+      const response = await app.inject({ method: 'POST', url, headers, body: Buffer.from(body) });
+      const { code, outcome, id } = response.json();
+      t.strictSame(
+        [response.statusCode, response.headers['retry-after'], code, outcome, id],
+        [503, '1', 'catching-up', 'unknown', expectedId],
+      );
+    }
+  }
 });
 
-t.test('submit: a list has one result per item, independent of invalid items', async (t) => {
+t.test('submit: a list of envelopes has one result per item, also for rejected ones', async (t) => {
   const { app } = createTestApi(t);
   const good = [writer.envelope('a'), writer.envelope('b')] as const;
   const bad = writer.envelope('c', { channel: 'elsewhere' });
@@ -95,7 +103,7 @@ t.test('submit: a list has one result per item, independent of invalid items', a
 
   const packed = await app.inject({
     method: 'POST',
-    url,
+    url: `${url}?wait=admitted`,
     headers: envelopes,
     payload: Buffer.from(encodeList(list)),
   });
@@ -122,33 +130,16 @@ t.test('submit: a list has one result per item, independent of invalid items', a
   t.equal(rejectedOnly.json().length, 1, 'results=refused returns rejected items only');
 });
 
-t.test('submit: an array has one result per item, also for items that are malformed', async (t) => {
-  const { app } = createTestApi(t, { envelopeBytesMax: 1000 });
-  const payload = [
-    { data: 'aGk=' },
-    { data: '!!' },
-    { envelop: 'aGk=' },
-    { data: base64(Buffer.alloc(1001)) },
-    7,
-    { data: 'aG8=' },
-  ];
-  const submit = (query: string, payload: unknown[]) =>
-    app.inject({ method: 'POST', url: `/v1/transactions${query}`, payload });
-  const response = await submit('?wait=certified', payload);
-  t.equal(response.statusCode, 200);
-  t.match(response.json(), [
-    { index: 0, status: 200, block: { number: '1', index: 0 } },
-    { index: 1, status: 400, problem: { code: 'schema', detail: /^\/1\/data: .*base64/ } },
-    { index: 2, status: 400, problem: { code: 'schema', detail: /unknown field/ } },
-    { index: 3, status: 413, problem: { code: 'too-large', detail: /1001 bytes.* 1000/ } },
-    { index: 4, status: 400, problem: { code: 'schema' } },
-    { index: 5, status: 200, block: { number: '1', index: 1 } },
-  ]);
-  const counts = ['verbatim-accepted', 'verbatim-rejected'].map((name) => response.headers[name]);
-  t.same(counts, ['2', '4']);
-  const refused = await submit('?results=refused', [{ data: 'aGk=' }, { data: '!!' }]);
-  t.match(refused.json(), [{ index: 1 }]);
-  t.equal((await submit('', [{ data: '!!' }])).json().length, 1);
+t.test('submit: an envelope is no duplicate because its own list has it twice', async (t) => {
+  const { app } = createTestApi(t);
+  const [a, b] = [writer.envelope('a'), writer.envelope('b')];
+  const send = async (...list: Uint8Array[]) => {
+    const [url, payload] = ['/v1/transactions', Buffer.from(encodeList(list))];
+    const response = await app.inject({ method: 'POST', url, headers: envelopes, payload });
+    return response.json<{ duplicate: boolean }[]>().map(({ duplicate }) => duplicate);
+  };
+  t.strictSame(await send(a, a), [false, false]);
+  t.strictSame(await send(a, b, a, b), [true, false, true, false]);
 });
 
 t.test('submit: JSON may begin with a byte order mark', async (t) => {
@@ -156,7 +147,7 @@ t.test('submit: JSON may begin with a byte order mark', async (t) => {
   const headers = { 'content-type': 'application/json' };
   const payload = '\ufeff{"data":"aGk="}';
   const response = await app.inject({ method: 'POST', url: '/v1/transactions', headers, payload });
-  t.equal(response.statusCode, 202);
+  t.equal(response.statusCode, 200);
 });
 
 t.test('submit: the orderer signs plain data, if configured to', async (t) => {

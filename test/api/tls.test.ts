@@ -161,7 +161,7 @@ t.test('HTTP/2: a hundred streams share one connection, and end with it', async 
     session.request({ ':path': `/v1/blocks/stream?${query}`, ...bearer('reader') });
   const streams = Array.from({ length: 100 }, () => open('from=1&until=1'));
   await Promise.all(streams.map((stream) => once(stream, 'response')));
-  t.match(await send(session, postText, 'a'), { status: 202 });
+  t.match(await send(session, postText, 'a'), { status: 200 });
   const bodies = await Promise.all(streams.map((stream) => text(stream)));
   t.ok(bodies.every((body) => /event: block.*event: end/s.test(body)));
   for (const leave of ['cancel', 'disconnect']) {

@@ -67,7 +67,12 @@ t.test('transaction: decode adds the content, and keeps the digits of numbers', 
 t.test('transaction: one that is not certified has a status and no content', async (t) => {
   const { app } = createTestApi(t, { sealing: 'by hand' });
   const headers = { 'content-type': 'text/plain' };
-  const post = await app.inject({ method: 'POST', url: '/v1/transactions', headers, payload: 'a' });
+  const post = await app.inject({
+    method: 'POST',
+    url: '/v1/transactions?wait=admitted',
+    headers,
+    payload: 'a',
+  });
   const { id } = post.json();
   const response = await app.inject(`/v1/transactions/${id}?decode=text`);
   t.strictSame(response.json(), { id, status: 'admitted' });

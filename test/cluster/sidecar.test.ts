@@ -179,21 +179,12 @@ t.test('sidecar: a list keeps its order, and its repeat is not doubled', async (
     first,
     [1, 3, 4].map((line, index) => ({ index, line, status: 200, block: { index } })),
   );
-  const again = await post(body.replace('3\n', '4\n'), lines);
-  t.match(await again.json(), [
-    { duplicate: true, id: first[0]!.id },
-    { duplicate: true },
-    { status: 409, problem: { code: 'idempotency-conflict' } },
-  ]);
-  t.equal(again.headers.get('verbatim-rejected'), '1');
-  const mixed = post('[{"data":"YQ=="},{"date":1},{"data":"Yg=="}]', {
-    'content-type': 'application/json',
-    'idempotency-key': 'items',
-  });
-  t.match(
-    await jsonOf(mixed),
-    [200, 400, 200].map((status, index) => ({ index, status })),
+  t.strictSame(
+    await jsonOf(post(body, lines)),
+    first.map((item) => ({ ...item, duplicate: true })),
   );
+  const items = { 'content-type': 'application/json', 'idempotency-key': 'items' };
+  t.equal((await post('[{"data":"YQ=="},{"data":""},{"data":"Yg=="}]', items)).status, 200);
   t.match(await jsonOf(fetch(`${sidecar}/v1/transactions/by-key?key=items&index=2&decode=text`)), {
     data: 'b',
   });

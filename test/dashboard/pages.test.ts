@@ -93,7 +93,11 @@ t.test('transaction: is followed from the pool to its block', { skip: skipReason
   const { page } = await openTab(t);
   const envelope = writer.envelope('waiting');
   const headers = { 'content-type': 'application/octet-stream' };
-  await fetch(`${url}/v1/transactions`, { method: 'POST', headers, body: Buffer.from(envelope) });
+  await fetch(`${url}/v1/transactions?wait=admitted`, {
+    method: 'POST',
+    headers,
+    body: Buffer.from(envelope),
+  });
   await page.goto(pageOf(envelope));
   await see(page, 'admitted');
   main.seal();

@@ -97,7 +97,7 @@ const rows: Readonly<Record<string, Row>> = {
   'too large a body': [submit, 'too-large', new Uint8Array(100_001)],
   'too many envelopes': [submit, 'too-large', encodeList(Array(itemsMax + 1).fill(good)), packed],
   'an unknown parameter': ['/v1/transactions?wiat=certified', 'schema', good],
-  'deep JSON': [submit, 'schema', utf8('['.repeat(50_000)), json],
+  'deep JSON': [submit, 'malformed-body', utf8('['.repeat(50_000)), json],
   'a lone surrogate': [submit, 'schema', utf8('{"data":"\\ud800"}'), json],
   'a block beyond the height': ['/v1/blocks/2', 'no-such-block'],
   'a block beyond 2^64': ['/v1/blocks/18446744073709551616', 'schema'],
@@ -187,8 +187,8 @@ t.test('duplicates: a pending envelope is found, even if its client has left', a
   client.send(request(submit, pending.length, pending));
   await until(() => channel.admission.waiters === 1);
   const { bytes } = channel.pool;
-  const again = await post(`${otherUrl}/v1/transactions`, pending);
-  t.match(await again.json(), { status: 'admitted', duplicate: true });
+  const again = await post(`${otherUrl}/v1/transactions?wait=admitted`, pending);
+  t.match(await again.json(), { status: 'admitted', duplicate: false });
   const conflict = await post(otherUrl + submit, cluster.envelope('x', new Uint8Array(24).fill(8)));
   t.match(await conflict.json(), { code: 'identity-conflict' });
   t.equal(channel.pool.bytes, bytes);

@@ -1,0 +1,162 @@
+/**
+ * Judges a list by the verified config and the verified chain, before the sidecar sends any of it. The orderers would
+ * reject only the bad envelope, and order the others.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Problem, problem } from '../../api/http/errors.ts';
+import { hasData } from '../../api/rest/idempotency.ts';
+import {
+  type Entry,
+  keyConflictProblem,
+  tooLargeProblem,
+  withOrigin,
+} from '../../api/rest/submission-entries.ts';
+import { createPacer, signingCost } from '../../api/rest/submission-pace.ts';
+import { rejectionProblem } from '../../api/rest/submission-responses.ts';
+import { toHex } from '../../base/text.ts';
+import { inParts } from '../../client/ask/joiner.ts';
+import type { Reader } from '../../client/ask/reader.ts';
+import { findEnvelopes } from '../../client/read/find-envelopes.ts';
+import { fetchProofs } from '../../client/read/proofs.ts';
+import { findTransaction } from '../../client/read/verified-reads.ts';
+import { decodeEnvelope, isSignedByCreator } from '../../client/sign/create-envelope.ts';
+import { hasProblem } from '../../client/transport/request.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
+import {
+  computeEnvelopeId,
+  encodeList,
+  isConfigEnvelope,
+  validateEnvelope,
+} from '../../ledger/envelope.ts';
+import { validationCodes } from '../../ledger/envelope-rule.ts';
+import { rejectionCodes } from '../../orderer/admission/admit-rows.ts';
+import { createRejectionDescriber } from '../../orderer/api-adapter/rejection-details.ts';
+import { batchProofsMax } from '../../proofs/proof-batch.ts';
+import { type Context, problemOfRejection } from './handler.ts';
+
+const { sha256 } = fastestCrypto;
+
+/** The pause before the transactions of an earlier request are looked for again. */
+const pendingPauseMs = 200;
+
+export const unknownOutcome = (detail: string, extensions: Problem['extensions'] = {}): Problem =>
+  problem('unconfirmed', detail, { ...extensions, outcome: 'unknown' });
+
+/** `envelopes`: one for each entry. Returns the problem of the first entry that would be rejected. */
+export async function judgeList(
+  entries: readonly Entry[],
+  envelopes: readonly Uint8Array[],
+  { reader, signal }: Context,
+  timeoutMs: number,
+): Promise<Problem | undefined> {
+  // One envelope cannot be ordered in part.
+  if (entries.length === 1) return undefined;
+  const rows = [...entries.keys()];
+  const repeatable = rows.filter((row) => entries[row]!.isSigned || entries[row]!.key);
+  const ids = repeatable.map((row) => toHex(computeEnvelopeId(sha256, envelopes[row]!)));
+  const found = await findSettled(reader.withSignal(signal), ids, timeoutMs);
+  if ('reason' in found)
+    return withOrigin(found.reason, entries[repeatable[ids.indexOf(found.id)]!]!.origin);
+  const firsts = new Map(repeatable.map((row, at) => [row, found[at]]));
+
+  async function judgeBy(config: ChannelConfig): Promise<Problem | undefined> {
+    const pace = createPacer();
+    for (const [row, entry] of entries.entries()) {
+      signal.throwIfAborted();
+      const [envelope, first] = [envelopes[row]!, firsts.get(row)];
+      // A repeat gets its first answer, even if the config in force would reject it.
+      const reason = first ? findConflict(entry, first) : findDefect(entry, envelope, config);
+      if (reason !== undefined) return withOrigin(reason, entry.origin);
+      await pace(entry.isSigned ? 2 * signingCost + envelope.length : 0);
+    }
+    return undefined;
+  }
+
+  const readConfig = (ageMsMax?: number) =>
+    reader.trustedChain.withConfigs(async ({ configs }) => configs.at(-1)!, ageMsMax);
+  const recent = await readConfig();
+  const reason = await judgeBy(recent);
+  if (reason === undefined) return undefined;
+  // A config of the last second may allow the list.
+  const newest = await readConfig(0);
+  return newest.block === recent.block ? reason : judgeBy(newest);
+}
+
+/**
+ * The envelopes that the chain has for these IDs, or the ID whose envelope cannot be had. One that an earlier request has
+ * left in the pools can be compared only when it is certified.
+ */
+async function findSettled(reader: Reader, ids: readonly string[], timeoutMs: number) {
+  const deadlineMs = performance.now() + timeoutMs;
+  for (;;) {
+    const found = await findEnvelopes(reader, ids);
+    const missing = ids.filter((_, at) => found[at] === undefined);
+    const id = await findKnown(reader, missing);
+    if (id === undefined) return found;
+    const failure = await findTransaction(reader, id).then(
+      () => undefined,
+      (error) => error,
+    );
+    if (hasProblem(failure, 'pruned')) {
+      const detail =
+        'A transaction has this ID, and cannot be compared, because its block is pruned.';
+      return { id, reason: problem('pruned', detail, { id, outcome: 'unknown' }) };
+    }
+    if (performance.now() >= deadlineMs) {
+      const detail = 'An earlier request has submitted this ID, which is not certified yet.';
+      return { id, reason: unknownOutcome(detail, { id }) };
+    }
+    await sleep(pendingPauseMs, undefined, { signal: reader.signal });
+  }
+}
+
+/** Enough orderers must know the same ID, so that a liar cannot hold up a list. */
+async function findKnown(reader: Reader, ids: readonly string[]): Promise<string | undefined> {
+  const { witnessCount } = reader;
+  for (const part of inParts(ids, batchProofsMax)) {
+    const batches = await reader.ask((turn) => fetchProofs(reader, turn, part), {
+      width: witnessCount,
+      isEnough: ({ length }) => length >= witnessCount,
+    });
+    const countKnowing = (row: number) => batches.filter((each) => each[row] !== 'unknown').length;
+    const known = part.find((_, row) => countKnowing(row) >= witnessCount);
+    if (known !== undefined) return known;
+  }
+  return undefined;
+}
+
+function findConflict({ bytes, isSigned }: Entry, first: Uint8Array): Problem | undefined {
+  const { id, data } = decodeEnvelope(first);
+  if (!isSigned) return hasData(first, bytes) ? undefined : keyConflictProblem(id);
+  if (hasData(bytes, data)) return undefined;
+  const detail = `Transaction ${id} has the same creator and nonce, and other data.`;
+  return problem('identity-conflict', detail, { id });
+}
+
+/** Only the orderers can judge a config envelope, and the policies of a Fabric channel. */
+function findDefect(
+  { isSigned }: Entry,
+  envelope: Uint8Array,
+  config: ChannelConfig,
+): Problem | undefined {
+  const { channel, settings } = config;
+  const { envelopeBytesMax } = settings;
+  const writers = settings.writers === 'anyone' ? 'anyone' : config.writers;
+  const verdict = validateEnvelope(envelope, { channel, envelopeBytesMax, writers });
+  if (verdict === validationCodes.tooLarge && !isSigned)
+    return tooLargeProblem(envelope.length, envelopeBytesMax);
+  if (verdict === validationCodes.wrongType && isConfigEnvelope(envelope)) return undefined;
+  const needsSignature = isSigned && (writers !== 'anyone' || config.kind === 'fabric');
+  const isValid = verdict === validationCodes.valid;
+  if (isValid && (!needsSignature || isSignedByCreator(fastestCrypto, envelope))) return undefined;
+
+  const code = isValid ? 'bad-signature' : rejectionCodes[verdict];
+  const id = code === 'bad-envelope' ? undefined : toHex(computeEnvelopeId(sha256, envelope));
+  const describe = createRejectionDescriber(encodeList([envelope]), config, sha256);
+  const { detail } = describe(0, { id, code, why: undefined });
+  return isSigned
+    ? rejectionProblem({ kind: 'rejected', id, code, detail }, envelopeBytesMax)
+    : problemOfRejection(code, detail);
+}
