@@ -26,6 +26,7 @@ import {
 import type { WriterSigner } from '../client/envelopes.ts';
 import { type Handler, problemOf } from './handler.ts';
 import * as readHandlers from './reads.ts';
+import { sidecarSchemaOf } from './schemas.ts';
 import { streamHandlers } from './streams.ts';
 import { submitTransactions } from './submit.ts';
 
@@ -63,7 +64,7 @@ export function buildSidecar({
     const { operationId = '' } = route.schema!;
     if (keptOperations.includes(operationId)) return;
     const handle = handlers[operationId];
-    route.schema = { ...route.schema, hide: handle === undefined };
+    route.schema = { ...sidecarSchemaOf(route.schema!), hide: handle === undefined };
     route.handler = async (request: FastifyRequest) => {
       if (handle === undefined)
         return problem('unverifiable', `No block proves the answer of ${route.url}.`);

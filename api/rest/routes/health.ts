@@ -10,7 +10,7 @@ export async function healthRoutes(app: App): Promise<void> {
   app.get('/livez', {
     schema: {
       operationId: 'getLiveness',
-      summary: 'Liveness: responds while the process works. Restart the orderer only if this fails',
+      summary: 'Liveness: responds while the process works. Restart it only if this fails',
       response: returns('Health'),
     },
     config: { role: 'none' },
