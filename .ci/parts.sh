@@ -15,7 +15,7 @@ usual_parts=(check test promises history search)
 
 # The long files that every run has. They guard the promises and the released formats.
 promise_tests=(
-  cluster/{upgrade,released-formats,power-cuts,answered-transactions,crashes,sidecar}
+  cluster/{upgrade,released-formats,power-cuts,answered-transactions,crashes,same-answers,sidecar}
   simulation/{read-index,search,stale-censorship-hybrid} client/{search,verified-reads} cli/{faulty-orderers,single-url}
 )
 # The part `coverage` runs these.
