@@ -139,8 +139,10 @@ t.test(
 t.test('cosignatures: a peer gets one for each new block at once, and no more', async (t) => {
   const { chain } = startGroup(t, ...Array.from({ length: 40 }, (_, row) => `${row}`));
   // No pause ends.
-  t.intercept(systemTimers, 'after', { value: () => () => {} });
+  const { after } = systemTimers;
+  Object.assign(systemTimers, { after: () => () => {} });
   const group = new LogGroup(chain);
+  Object.assign(systemTimers, { after });
   t.teardown(() => group.close());
   const answered: number[] = [];
   group.members[0]!.tamper = (frame) => void answered.push(Object(decodeMessage(frame)).height);
