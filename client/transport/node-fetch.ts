@@ -4,16 +4,14 @@
  *
  * No redirect is followed: a faulty orderer could otherwise choose the requests that another server gets.
  */
-import {
-  Agent,
-  request as httpRequest,
-  type IncomingMessage,
-  type RequestOptions,
-} from 'node:http';
+import type { IncomingMessage, RequestOptions } from 'node:http';
 import { request as httpsRequest, Agent as TlsAgent } from 'node:https';
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { Fetch, FetchInit, Reply } from './fetch.ts';
+
+// An import would read all exports of the module, and so load Node's own `fetch`, which delays each command by 30 ms.
+const { Agent, request: httpRequest } = process.getBuiltinModule('node:http');
 
 /** As in Node's global agents. A connection is closed after this idle time, before a server or a proxy would do that. */
 const pooling = { keepAlive: true, timeout: 5_000 };
