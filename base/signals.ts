@@ -1,18 +1,19 @@
-/**
- * Combines abort signals. In Node 20, `AbortSignal.any` has two faults. It lets the garbage collector take an
- * `AbortSignal.timeout`, which then never aborts. And each call leaves some bytes in its signals, as long as they live.
- */
+/** Combines abort signals, and ends waits with them. */
 
-/** Keeps the sources of a combined signal alive for as long as that signal. */
-const sourcesOf = new WeakMap<AbortSignal, readonly AbortSignal[]>();
-
-/** Aborts with the first of these signals. Any number of calls may share one signal without a warning of Node. */
+/** Aborts with the first of these signals. */
 export function anySignal(...signals: readonly (AbortSignal | undefined)[]): AbortSignal {
   const sources = signals.filter((signal) => signal !== undefined);
-  if (sources.length === 1) return sources[0]!;
-  const combined = AbortSignal.any(sources);
-  sourcesOf.set(combined, sources);
-  return combined;
+  return sources.length === 1 ? sources[0]! : AbortSignal.any(sources);
+}
+
+/** Rejects as soon as the signal aborts. For work that others share, and that therefore goes on. */
+export function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal.reason);
+    if (signal.aborted) onAbort();
+    signal.addEventListener('abort', onAbort);
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
+  });
 }
 
 /**

@@ -181,7 +181,15 @@ export function encodePayload(headers: PayloadFields): Uint8Array {
  */
 export function computeEnvelopeId(sha256: Crypto['sha256'], envelopeBytes: Uint8Array): Uint8Array {
   const envelope = parseEnvelope(envelopeBytes);
-  const headers = envelope && headerViews(envelope.payload);
+  return envelopeIdOf(sha256, envelopeBytes, envelope && headerViews(envelope.payload));
+}
+
+/** The same for a caller that has parsed the envelope. `headers`: undefined if it or its payload is malformed. */
+export function envelopeIdOf(
+  sha256: Crypto['sha256'],
+  envelopeBytes: Uint8Array,
+  headers: Pick<Headers, 'nonce' | 'creator'> | undefined,
+): Uint8Array {
   if (!headers || headers.nonce.length === 0 || headers.creator.length === 0)
     return sha256(envelopeBytes);
   return sha256(headers.nonce, headers.creator);

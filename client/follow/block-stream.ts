@@ -53,7 +53,7 @@ export type StreamOptions = {
 export type StreamRequest<Item> = {
   /** The route, up to the parameters of the range. */
   readonly path: string;
-  readonly first: number | Date | 'oldest';
+  readonly first: number | Date;
   /** The last block, or Infinity. */
   readonly until: number;
   /** The block that the application has received last: the one before `first`, or a part of that. */

@@ -1,4 +1,5 @@
 /** The streams of a client: blocks, headers and transactions. They are built from verified blocks. */
+
 import { matchesFilter } from '../../api/formats/envelope-content.ts';
 import type { BlockJson, HeaderEventJson } from '../../api/formats/json-types.ts';
 import type { KnownBlock } from '../../api/formats/positions.ts';
@@ -12,6 +13,7 @@ import { blockNumberOf, describeBlock, describeHeaderEvent } from '../read/trans
 import { requireNamed } from '../read/verified-reads.ts';
 import { rebuildBlock, type VerifiedTransaction } from '../verify/chain-verifier.ts';
 import type { ProvedBlock } from '../verify/current-chain.ts';
+import { readBacklog } from './backlog.ts';
 import {
   BlockStream,
   type StreamOptions,
@@ -69,14 +71,31 @@ export async function* streamTransactions(
   const cursor =
     position === undefined || position === null ? undefined : requirePosition(position);
   const start = { from: cursor?.block ?? from, known: cursor?.known };
-  for await (const { header, transactions } of followBlocks(reader, start, options)) {
-    const firstIndex = Number(header.number) === cursor?.block ? cursor.index : 0;
-    for (const transaction of transactions.slice(firstIndex)) {
-      options.signal?.throwIfAborted();
-      reader.signal?.throwIfAborted();
-      if (matchesFilter(transaction, { creator, type })) yield transaction;
+  const signal = reader.signalWith(options.signal);
+  const filter = { creator, type };
+  for await (const { number, transactions } of followTransactions(reader, start, options)) {
+    for (const transaction of number === cursor?.block
+      ? transactions.slice(cursor.index)
+      : transactions) {
+      signal?.throwIfAborted();
+      if (matchesFilter(transaction, filter)) yield transaction;
     }
   }
+}
+
+/** The transactions of each block: from pages while the follower is far behind, and then from a stream. */
+async function* followTransactions(reader: Reader, start: Start, options: StreamOptions) {
+  const { first, until } = await findRange(reader, start, options);
+  let rest: Start = { from: first, known: start.known };
+  if (typeof first === 'number') {
+    const range = { first, until, known: start.known };
+    for await (const { number, hash, describe } of readBacklog(reader, range, options.signal)) {
+      rest = { from: number + 1, known: { number, hash } };
+      yield { number, transactions: describe() };
+    }
+  }
+  for await (const { header, transactions } of followBlocks(reader, rest, { ...options, until }))
+    yield { number: Number(header.number), transactions };
 }
 
 /** Only the envelopes prove the IDs and the count of a block, so they are always read. */
@@ -98,13 +117,7 @@ export const followBlocks = (reader: Reader, start: Start, options: StreamOption
  * The number of `latest` is fixed at the start: after an interruption, it would be a later block. So is that of
  * `oldest`, because one orderer could skip blocks by calling them pruned.
  */
-async function* follow<Item>(
-  reader: Reader,
-  path: string,
-  { from, known }: Start,
-  options: StreamOptions,
-  read: StreamRequest<Item>['accept'],
-): AsyncGenerator<Item, void, void> {
+async function findRange(reader: Reader, { from }: Start, options: StreamOptions) {
   const { until: end = Infinity, signal, retryMs } = options;
   // Applications in plain JavaScript pass the `number` of a header, which is a text. Any other value would compare as lower
   // than each block, and so give an empty stream.
@@ -114,7 +127,7 @@ async function* follow<Item>(
     signal,
     ...(retryMs !== undefined && { retryMs: streamRetryMs(reader, options) }),
   };
-  const find = async (): Promise<StreamRequest<Item>['first']> => {
+  const find = async (): Promise<number | Date> => {
     if (from === 'latest') return findLatest(reader, limits);
     if (from === 'oldest') return findOldest(reader, limits);
     return isBlockNumber(from) ? Number(from) : from;
@@ -122,6 +135,18 @@ async function* follow<Item>(
   await reader.open(limits);
   const first = await find();
   const until = end === 'latest' ? await findLatest(reader, limits) : Number(end);
+  return { first, until };
+}
+
+async function* follow<Item>(
+  reader: Reader,
+  path: string,
+  start: Start,
+  options: StreamOptions,
+  read: StreamRequest<Item>['accept'],
+): AsyncGenerator<Item, void, void> {
+  const { known } = start;
+  const { first, until } = await findRange(reader, start, options);
   let isFirst = typeof first !== 'number';
   const accept: typeof read = async (event, turn, isNewStream) => {
     const accepted = await read(event, turn, isNewStream);

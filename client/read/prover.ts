@@ -14,6 +14,7 @@ import type { TransactionJson } from '../../api/formats/json-types.ts';
 import { fromBase64, toHex } from '../../base/text.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { headerViews, parseEnvelope, serializedIdentity } from '../../ledger/envelope.ts';
+import { portableSha256 } from '../../ledger/portable-hashes.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import type { Receipt } from '../../ledger/verify/receipt.ts';
 import { formatProof } from '../../proofs/proof.ts';
@@ -24,6 +25,7 @@ import {
   type DecodedEnvelope,
   decodeEnvelope,
   isSignedByCreator,
+  readEnvelope,
 } from '../sign/create-envelope.ts';
 import {
   createProblemError,
@@ -78,7 +80,7 @@ export async function prove(reader: Reader, id: string): Promise<ProvenTransacti
 
 export function describeProved(proved: ProvedEntry): ProvenTransaction {
   const { envelope, block, index, time } = proved;
-  const { id, type, creator, data } = decodeEnvelope(envelope);
+  const { id, type, creator, data } = readEnvelope(portableSha256, envelope);
   return {
     id,
     type,

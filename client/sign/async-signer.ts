@@ -1,4 +1,5 @@
 /** Signers whose keys stay in WebCrypto or in a key service. */
+import { oncePerObject } from '../../base/per-object.ts';
 import { toBase64 } from '../../base/text.ts';
 import { parseSignature, toLowSignature } from '../../ledger/crypto/strict-ecdsa.ts';
 import type { KeyAlgorithm } from '../../ledger/crypto-interface.ts';
@@ -16,9 +17,13 @@ export type AsyncSigner = {
 /** Of a signature that has no DER: two numbers as long as the order of the curve. */
 const rawSignatureBytes = { ed25519: 64, p224: 56, p256: 64, p384: 96, p521: 132 } as const;
 
+const algorithmOf = oncePerObject(
+  (signer: AsyncSigner) => parsePublicKey(signer.publicKeyPem)?.algorithm ?? signer.algorithm,
+);
+
 /** Returns the signature in the one form that orderers accept. */
 export async function signStrictly(signer: AsyncSigner, message: Uint8Array): Promise<Uint8Array> {
-  const algorithm = parsePublicKey(signer.publicKeyPem)?.algorithm ?? signer.algorithm;
+  const algorithm = algorithmOf(signer);
   const result = await signer.sign(message);
   const signature = new Uint8Array(typeof result === 'object' ? result : []);
   const raw = (algorithm !== 'ed25519' && parseSignature(algorithm, signature)) || signature;

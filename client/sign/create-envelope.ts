@@ -1,18 +1,21 @@
 /** Creates and decodes signed transactions, for applications and the command line. */
-import { readContent } from '../../api/formats/envelope-content.ts';
+
 import { defaultMspId, normalisePem, writerNonceOf } from '../../api/formats/idempotency-keys.ts';
 import type { CreatorJson } from '../../api/formats/json-types.ts';
+import { oncePerObject } from '../../base/per-object.ts';
 import { toHex } from '../../base/text.ts';
-import { describeCreator } from '../../ledger/creator.ts';
+import { describeCreator, headerTypeNames } from '../../ledger/creator.ts';
 import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import {
-  computeEnvelopeId,
   creatorOf,
   encodeEnvelope,
   encodePayload,
+  envelopeIdOf,
   headerTypes,
+  headerViews,
   parseEnvelope,
   parseSerializedIdentity,
+  payloadOf,
   serializedIdentity,
 } from '../../ledger/envelope.ts';
 import { portableSha256 } from '../../ledger/portable-hashes.ts';
@@ -61,10 +64,14 @@ export function createEnvelope(options: EnvelopeOptions): Uint8Array {
 /** Like `createEnvelope`, for a signer that may be asynchronous, such as WebCrypto or a key service. */
 export async function createEnvelopeAsync(options: AsyncEnvelopeOptions): Promise<Uint8Array> {
   const { signer } = options;
-  // A channel lists its writers with the line breaks of OpenSSL, which a key service may not use.
-  const payload = createPayload(options, normalisePem(signer.publicKeyPem) ?? signer.publicKeyPem);
+  const payload = createPayload(options, listedPemOf(signer));
   return encodeEnvelope(payload, await signStrictly(signer, payload));
 }
+
+/** A channel lists its writers with the line breaks of OpenSSL, which a key service may not use. */
+const listedPemOf = oncePerObject(
+  ({ publicKeyPem }: AsyncSigner) => normalisePem(publicKeyPem) ?? publicKeyPem,
+);
 
 function createPayload(options: AsyncEnvelopeOptions, publicKeyPem: string): Uint8Array {
   const { channel, msp = defaultMspId, certificate = publicKeyPem, data } = options;
@@ -101,10 +108,22 @@ export function decodeEnvelope(envelope: Uint8Array): DecodedEnvelope {
   const payload = getBytes(requireBytes('the envelope', envelope), proto.Envelope.payload);
   if (payload.length === 0 || creatorOf(payload) === undefined)
     throw new TypeError('the bytes are not an envelope');
-  const { content, data } = readContent(envelope, (each) => describeCreator(portableSha256, each));
-  const id = toHex(computeEnvelopeId(portableSha256, envelope));
-  // Copies, because creators are cached, and the data would share the memory of the envelope.
-  return { id, type: content.type, creator: { ...content.creator }, data: new Uint8Array(data) };
+  return readEnvelope(portableSha256, envelope);
+}
+
+/** An envelope that cannot be parsed, as Fabric's own orderers may have ordered it, has no content. */
+export function readEnvelope(sha256: Crypto['sha256'], envelope: Uint8Array): DecodedEnvelope {
+  const signed = parseEnvelope(envelope);
+  // The envelope of block 0 has no signature.
+  const headers = headerViews(signed?.payload ?? payloadOf(envelope));
+  const { mspId, fingerprint } = describeCreator(sha256, headers?.creator ?? empty);
+  return {
+    id: toHex(envelopeIdOf(sha256, envelope, signed && headers)),
+    type: headerTypeNames[headers?.type ?? -1] ?? 'UNKNOWN',
+    // Copies, because creators are cached, and the data would keep the envelope or its whole block in memory.
+    creator: { mspId, fingerprint },
+    data: new Uint8Array(headers?.data ?? empty),
+  };
 }
 
 /** Whether the creator has signed. Undefined if it has no key that can be verified here. */

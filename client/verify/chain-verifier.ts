@@ -4,7 +4,6 @@
  * the JSON with what was verified.
  */
 
-import { readContent } from '../../api/formats/envelope-content.ts';
 import type {
   BlockJson,
   CreatorJson,
@@ -20,9 +19,7 @@ import {
   parseConsenterMetadata,
 } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { describeCreator } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { type Anchor, configFor, readAnchor } from '../../ledger/verify/anchor.ts';
 import type { ChainHead } from '../../ledger/verify/audit.ts';
@@ -35,6 +32,7 @@ import {
 } from '../../ledger/verify/block-rejection.ts';
 import { type Rejected, Rejection, toRejected } from '../../ledger/verify/rejection.ts';
 import { type Restarted, restartsOf } from '../../ledger/verify/restarts.ts';
+import { readEnvelope } from '../sign/create-envelope.ts';
 
 /** `genesis`: block 0 in stored form, or the file of an anchor, from a source that the application trusts. */
 export type Trust = { readonly crypto: Crypto; readonly genesis: Uint8Array };
@@ -192,18 +190,16 @@ export class ChainVerifier {
 
 export function describeTransactions(
   { sha256 }: Crypto,
-  { number: block, hash, time, ...restarted }: VerifiedHeader,
+  header: VerifiedHeader,
   envelopes: readonly Uint8Array[],
 ): VerifiedTransaction[] {
+  const { number: block, hash, time } = header;
+  const restarted = restartsOf(header);
   return envelopes.map((envelope, index) => {
-    const id = toHex(computeEnvelopeId(sha256, envelope));
-    const { content, data } = readContent(envelope, (bytes) => describeCreator(sha256, bytes));
     // After the last transaction, a follower does not need the block again, which may then be pruned.
     const position = formatPosition(block, hash, index + 1 < envelopes.length ? index : undefined);
-    const { type, creator } = content;
-    // Copies: a view would keep the whole block in memory, and creators are cached.
-    const copies = { creator: { ...creator }, data: new Uint8Array(data) };
-    return { id, type, time, ...copies, block, index, position, ...restarted };
+    const { id, type, creator, data } = readEnvelope(sha256, envelope);
+    return { id, type, time, creator, data, block, index, position, ...restarted };
   });
 }
 

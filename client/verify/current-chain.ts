@@ -196,7 +196,6 @@ export class CurrentChain {
       );
       const block = parseBlock(bytes)!;
       const header = describe(block, verdict.hash, known);
-      const { ok, ...verified } = verdict as VerifiedHeader & { ok?: true };
       const { crypto } = this.trust;
       let transactions: VerifiedTransaction[] | undefined;
       return {
@@ -204,7 +203,7 @@ export class CurrentChain {
         bytes,
         envelopes: block.data,
         get transactions() {
-          transactions ??= describeTransactions(crypto, verified, block.data);
+          transactions ??= describeTransactions(crypto, verdict, block.data);
           return transactions;
         },
       };

@@ -1,9 +1,11 @@
 /** Hashes and signatures with node:crypto. */
+
 import {
   createHash,
   createPrivateKey,
   createPublicKey,
   generateKeyPairSync,
+  hash as hashOnce,
   type KeyObject,
   sign,
   verify,
@@ -17,12 +19,21 @@ import type {
   KeyAlgorithm,
   Signer,
 } from '../crypto-interface.ts';
+import { concat } from '../protobuf.ts';
 import { createCrypto, ecdsaKey, ed25519Key } from './certificate-key.ts';
 import { toLowSignature } from './strict-ecdsa.ts';
 import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
 
+/** A client mostly hashes a few dozen bytes. For these, a `Hash` object would double the time. */
+const shortInput = new Uint8Array(1024);
+const viewOfShortInput = (length: number): Uint8Array => shortInput.subarray(0, length);
+
 export const nodeCertificates: CertificateCrypto = {
   hash(algorithm, ...parts) {
+    let length = 0;
+    for (const part of parts) length += part.length;
+    if (length <= shortInput.length)
+      return hashOnce(algorithm, concat(parts, viewOfShortInput), 'buffer');
     const hash = createHash(algorithm);
     for (const part of parts) hash.update(part);
     return hash.digest();
