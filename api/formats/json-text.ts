@@ -21,6 +21,7 @@ export function checkJsonText(data: string): JsonData {
 }
 
 function isDeeperThan(json: string, depthMax: number): boolean {
+  if (countUpTo(json, '[', depthMax) + countUpTo(json, '{', depthMax) < depthMax) return false;
   let depth = 0;
   let isInString = false;
   for (let at = 0; at < json.length && depth <= depthMax; at++) {
@@ -31,4 +32,12 @@ function isDeeperThan(json: string, depthMax: number): boolean {
     else if (character === ']' || character === '}') depth--;
   }
   return depth > depthMax;
+}
+
+/** Most values have too few brackets to be deep, which a search shows much faster than a loop over their characters. */
+function countUpTo(text: string, character: string, countMax: number): number {
+  let count = 0;
+  for (let at = text.indexOf(character); at >= 0 && count < countMax; count++)
+    at = text.indexOf(character, at + 1);
+  return count;
 }
