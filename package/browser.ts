@@ -12,6 +12,6 @@ export {
 export { ProblemError } from '../client/transport/request.ts';
 export { ChainVerifier } from '../client/verify/chain-verifier.ts';
 export { portableCrypto as defaultCrypto } from '../ledger/crypto/portable.ts';
-export { verifyReceipt } from '../ledger/verify/receipt.ts';
 export { verifyCheckpoint } from '../proofs/checkpoint.ts';
 export { verifyProof } from '../proofs/proof.ts';
+export { verifyReceipt } from '../proofs/receipt.ts';

@@ -61,10 +61,10 @@ export {
 export type { Crypto, PublicKey, Signer } from '../ledger/crypto-interface.ts';
 export type { FaultModel } from '../ledger/fault-model.ts';
 export type { Receipt, ReceiptVerdict } from '../ledger/verify/receipt.ts';
-export { verifyReceipt } from '../ledger/verify/receipt.ts';
 export type { Reason, Rejected } from '../ledger/verify/rejection.ts';
 export type { OperatorRestart } from '../ledger/verify/restarts.ts';
 export type { Checkpoint, CheckpointVerdict, CosignedCheckpoint } from '../proofs/checkpoint.ts';
 export { verifyCheckpoint } from '../proofs/checkpoint.ts';
 export type { ProofVerdict } from '../proofs/proof.ts';
 export { verifyProof } from '../proofs/proof.ts';
+export { verifyReceipt } from '../proofs/receipt.ts';

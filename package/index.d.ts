@@ -1209,12 +1209,12 @@ type ReceiptVerdict = (Restarted & {
     readonly signatures: number;
     readonly quorum: number;
     readonly n: number;
-    /** The one under which the block was ordered. It says which faults the receipt withstands. */
+    /** That of the orderers that have signed. It says which faults the receipt withstands. */
     readonly faultModel: FaultModel;
     readonly block: BlockNumber;
     readonly index: number;
     /**
-     * `anyone`: the orderers did not check the signature of the transaction, so its creator may be
+     * `anyone`: nothing shows that the orderers have checked the signature of the transaction, so its creator may be
      * forged.
      */
     readonly writers: ChannelConfig['settings']['writers'];
@@ -1223,12 +1223,6 @@ type ReceiptVerdict = (Restarted & {
     /** The keys of the orderers, in PEM. If one is the creator, it has signed for a client. */
     readonly ordererKeys: readonly string[];
 }) | Rejected;
-
-/**
- * Verifies a receipt against a trusted block 0 or anchor. `receipt` may be any JSON value: invalid input
- * returns a reason and never throws.
- */
-declare function verifyReceipt(crypto: Crypto, receipt: unknown, trusted: Uint8Array): ReceiptVerdict;
 
 type Checkpoint = {
     /** The name of the log. */
@@ -1269,6 +1263,12 @@ type ProofVerdict = (Place & Restarted & {
  * without its envelope needs the argument `envelope`. Invalid input returns a reason, and never throws.
  */
 declare function verifyProof(crypto: Crypto, proof: string, policy: string, envelope?: Uint8Array): ProofVerdict;
+
+/**
+ * Verifies a receipt against a trusted block 0 or anchor. `receipt` may be any JSON value: invalid input
+ * returns a reason and never throws.
+ */
+declare function verifyReceipt(crypto: Crypto, receipt: unknown, trusted: Uint8Array): ReceiptVerdict;
 
 /**
  * A session with the coordination service. Requests take effect in the order of the calls. While the
@@ -1543,13 +1543,13 @@ export { generateSigner, nodeCrypto as defaultCrypto, signerFromPem };
 export type { Crypto, PublicKey, Signer };
 export type { FaultModel };
 export type { Receipt, ReceiptVerdict };
-export { verifyReceipt };
 export type { Reason, Rejected };
 export type { OperatorRestart };
 export type { Checkpoint, CheckpointVerdict, CosignedCheckpoint };
 export { verifyCheckpoint };
 export type { ProofVerdict };
 export { verifyProof };
+export { verifyReceipt };
 export { CoordinationClient };
 export type { CoordinationOptions, CreateOptions, Lock, NodeChange, TransactionPart, WatchOptions };
 export { CoordinationError };

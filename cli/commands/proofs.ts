@@ -9,12 +9,13 @@ import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { ed25519Pem } from '../../ledger/public-key.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
-import { rebuildBlock, verifyReceipt } from '../../ledger/verify/receipt.ts';
+import { rebuildBlock } from '../../ledger/verify/receipt.ts';
 import { Rejection } from '../../ledger/verify/rejection.ts';
 import { restartsOf } from '../../ledger/verify/restarts.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
 import { parsePolicy, policyBytesMax } from '../../proofs/policy.ts';
 import { proofBytesMax, verifyProof } from '../../proofs/proof.ts';
+import { isLogReceipt, proofOfReceipt, verifyReceipt } from '../../proofs/receipt.ts';
 import { isMeantAsProof } from '../../proofs/saved-text.ts';
 import { verificationFailure } from '../client/block-source.ts';
 import { ordererUrls, parseUrl, readTrustedGenesis } from '../client/connection.ts';
@@ -164,8 +165,8 @@ export async function verifySince(
     throw new Rejection('damaged', 'the file has a proof and a receipt: save each by itself');
   const verifyAt = (client: Client) =>
     isReceipt
-      ? verifyKeptReceipt(client, parseSavedJson(text), genesis)
-      : verifyKeptText(client, text, policy);
+      ? verifyKeptReceipt(client, parseSavedJson(text), genesis, policy)
+      : verifyKeptText(client, 'proof', text, policy);
   const urls = ordererUrls(from === undefined ? undefined : [parseUrl(from)]);
   // The chain of that one orderer may be abandoned, so the others are asked as well.
   const confirming = await openClient(genesis, urls);
@@ -175,19 +176,31 @@ export async function verifySince(
   printRestarts(restarted);
 }
 
-async function verifyKeptText(client: Client, text: string, policy: string | undefined) {
+async function verifyKeptText(
+  client: Client,
+  kind: 'proof' | 'receipt',
+  text: string,
+  policy: string | undefined,
+) {
   const verdict = requireOk(await client.verifySince(text, policy));
   const { earlierSize, size, place } = verdict;
   const sentence = place
-    ? `The chain has the transaction of the proof, in block ${place.block} at index ${place.index}.`
+    ? `The chain has the transaction of the ${kind}, in block ${place.block} at index ${place.index}.`
     : `The chain extends the checkpoint: it had ${earlierSize} transactions, and has ${size}.`;
   return { sentence, ...restartsOf(verdict) };
 }
 
-async function verifyKeptReceipt(client: Client, receipt: unknown, genesis: Uint8Array) {
+async function verifyKeptReceipt(
+  client: Client,
+  receipt: unknown,
+  genesis: Uint8Array,
+  policy: string | undefined,
+) {
   // The orderers can also prove a block that is older than the anchor.
   const first = readAnchor(nodeCrypto, genesis).genesis.bytes;
   const { block, index } = requireOk(verifyReceipt(nodeCrypto, receipt, first));
+  if (isLogReceipt(receipt))
+    return verifyKeptText(client, 'receipt', proofOfReceipt(receipt), policy);
   const hash = toHex(headerHash(nodeCrypto.sha256, parseBlockHeader(rebuildBlock(receipt))!));
   const isInChain = await client.isInChain(formatPosition(block, hash));
   const today = await client.anchor();

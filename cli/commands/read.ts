@@ -10,6 +10,7 @@ import { readTrustedGenesis, withChainOptions } from '../client/connection.ts';
 import { withKeyLookUp } from '../client/key-look-up.ts';
 import { PositionFile } from '../client/position-file.ts';
 import { openClient, readEvidence } from '../client/readers.ts';
+import { findLogReceipt } from '../client/receipts.ts';
 import { flushOutput } from '../terminal/flush.ts';
 import {
   defineCommand,
@@ -113,17 +114,21 @@ const dataOf = (envelope: Uint8Array): Uint8Array =>
 
 const getReceipt = defineCommand(
   'receipt',
-  'print the whole block of a transaction with its certificate, which proves its place',
+  'print a file that proves a transaction and its place to anyone who has block 0',
   'verbatim get receipt 5f0c… | verbatim verify receipt',
 )
   .argument('<id>')
-  .action(async (id) => {
-    const receipt = await (await openClient()).receipt(id);
+  .option('--whole-block', 'prove it by its block, which discloses the other transactions there')
+  .action(async (id, { wholeBlock }) => {
+    const client = await openClient();
+    const logged = wholeBlock ? undefined : await findLogReceipt(client, id);
+    if (logged) return printJson(logged);
+    const receipt = await client.receipt(id);
     printJson(receipt);
     const others = receipt.inclusion.envelopes.length - 1;
-    const disclosed = `${others === 0 ? 'no' : others} other transaction${others === 1 ? '' : 's'}`;
+    if (wholeBlock || others === 0) return;
     console.error(
-      `A receipt holds the whole block: this one discloses ${disclosed}. \`verbatim get proof ${id}\` proves the transaction without any other.`,
+      `No log covers this transaction, so the receipt holds its whole block. It discloses ${others} other transaction${others === 1 ? '' : 's'}.`,
     );
   });
 

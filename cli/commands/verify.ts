@@ -13,9 +13,10 @@ import { configFor, isShutOut, readAnchor } from '../../ledger/verify/anchor.ts'
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { requireBlock, requireProved } from '../../ledger/verify/block-rejection.ts';
 import { verifyEvidence } from '../../ledger/verify/evidence.ts';
-import { type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
+import type { Receipt } from '../../ledger/verify/receipt.ts';
 import { type Rejected, Rejection } from '../../ledger/verify/rejection.ts';
 import { restartsOf } from '../../ledger/verify/restarts.ts';
+import { verifyReceipt } from '../../proofs/receipt.ts';
 import {
   parseSavedBlock,
   savedBlockBytesMax,
@@ -56,7 +57,7 @@ function describeModel({ faultModel }: ChannelConfig, after: ChannelConfig): str
 
 const receipt = verifyCommand(
   'receipt',
-  'verify that a quorum signed the block of a receipt, and print the transaction that it proves',
+  'verify that a quorum has signed a receipt, and print the transaction that it proves',
   'verbatim get receipt 5f0c… | verbatim verify receipt',
 )
   .argument('[file]', 'receipt in JSON (default: standard input)')

@@ -2,6 +2,7 @@
  * Receipts prove, offline and with public keys only, that an envelope has a certain position in the
  * chain. Fabric's data hash is a single SHA-256 over all envelopes of a block, not a Merkle tree,
  * so a receipt contains the whole block as JSON. `verifyReceipt` rebuilds the block and audits it.
+ * Format 2 has a proof of the log instead: `proofs/receipt.ts` verifies both.
  */
 
 import { fromBase64, fromHex, toBase64, toHex } from '../../base/text.ts';
@@ -113,12 +114,12 @@ export type ReceiptVerdict =
       readonly signatures: number;
       readonly quorum: number;
       readonly n: number;
-      /** The one under which the block was ordered. It says which faults the receipt withstands. */
+      /** That of the orderers that have signed. It says which faults the receipt withstands. */
       readonly faultModel: FaultModel;
       readonly block: BlockNumber;
       readonly index: number;
       /**
-       * `anyone`: the orderers did not check the signature of the transaction, so its creator may be
+       * `anyone`: nothing shows that the orderers have checked the signature of the transaction, so its creator may be
        * forged.
        */
       readonly writers: ChannelConfig['settings']['writers'];
@@ -143,7 +144,7 @@ export function verifyReceipt(
     requireKnownForm(receipt);
     const index = property(receipt, 'index');
     const blockBytes = rebuildBlock(receipt);
-    const configBlocks = arrayProperty(property(receipt, 'members'), 'blocks').map(decodeBytes);
+    const configBlocks = configBlocksOf(receipt);
     const { before, after } = auditReceipt(crypto, anchor, receipt, configBlocks, blockBytes);
     // The block is valid. All other members of the receipt must match it.
     const expected = makeReceipt(crypto, {
@@ -155,9 +156,7 @@ export function verifyReceipt(
     });
     if (expected === undefined)
       throw new Rejection('forged', 'the block has no envelope at this index');
-    const mismatch = findDifference(expected, receipt, 'receipt');
-    if (mismatch !== undefined)
-      throw new Rejection('forged', `${mismatch} does not match the block`);
+    requireMembers(expected, receipt);
     const { n, quorum } = before.faultModel;
     // Fabric's Raft orderers tolerate only crashes, whatever the model of later blocks is.
     const isRaftBlock = after.config.acceptsRaftBlocks === true;
@@ -246,7 +245,16 @@ export function rebuildBlock(receipt: unknown): Uint8Array {
   });
 }
 
-function property(value: unknown, name: string): unknown {
+export const configBlocksOf = (receipt: unknown): Uint8Array[] =>
+  arrayProperty(property(receipt, 'members'), 'blocks').map(decodeBytes);
+
+/** Throws unless the receipt has exactly the members that follow from its verified parts. */
+export function requireMembers(expected: object, receipt: unknown): void {
+  const mismatch = findDifference(expected, receipt, 'receipt');
+  if (mismatch !== undefined) throw new Rejection('forged', `${mismatch} does not match the block`);
+}
+
+export function property(value: unknown, name: string): unknown {
   return typeof value === 'object' && value !== null
     ? (value as Record<string, unknown>)[name]
     : undefined;
@@ -257,7 +265,7 @@ function arrayProperty(value: unknown, name: string): unknown[] {
   return Array.isArray(items) ? items : malformed(name);
 }
 
-function decodeBytes(value: unknown): Uint8Array {
+export function decodeBytes(value: unknown): Uint8Array {
   return (typeof value === 'string' ? fromBase64(value) : undefined) ?? malformed('base64');
 }
 

@@ -127,7 +127,7 @@ t.test('submit, get, verify: from data to a receipt that is verified offline', a
     data: 'aGVsbG8=',
     signatures: 3,
   });
-  t.match(receipt.stderr, `discloses no other transactions. \`verbatim get proof ${id}\``);
+  t.equal(receipt.stderr, '');
   const edited = Buffer.from(`\uFEFF${receipt.stdout}`, 'utf16le');
   t.match(await run('verify receipt', edited), { code: 0 }, 'saved by an editor');
   const forged = receipt.stdout.replace('"index":0', '"index":1');

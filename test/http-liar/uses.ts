@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { keyFile } from '../../cli/network/home.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { verifyProof } from '../../proofs/proof.ts';
+import { verifyReceipt } from '../../proofs/receipt.ts';
 import { type LiarNetwork, liarId, witnessIds } from './network.ts';
 
 /** Throws if a promise is broken. The liar lies only during `underLie`. */

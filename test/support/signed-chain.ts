@@ -31,11 +31,11 @@ export class SignedChain {
   readonly #settings: Settings;
 
   /** Block k has the agreed time `startMs` + k. */
-  constructor(n: number, startMs = 0, settings: Settings = {}) {
+  constructor(n: number, startMs = 0, settings: Settings = {}, writers?: readonly Uint8Array[]) {
     this.#settings = settings;
     this.#startMs = startMs;
     this.signers = newSigners(n);
-    const genesis = firstBlock(this.signers, settings);
+    const genesis = firstBlock(this.signers, settings, writers);
     this.config = readGenesis(nodeCrypto, genesis).config;
     this.blocks.push(genesis);
   }
@@ -57,6 +57,11 @@ export class SignedChain {
       data.map((text) => envelope(headerTypes.message, Buffer.from(text))),
       this.config.block,
     );
+  }
+
+  /** Appends a certified block with these envelopes. */
+  extendBy(...envelopes: readonly Uint8Array[]): void {
+    this.#append(envelopes, this.config.block);
   }
 
   /** Appends a config block that replaces the consenters by `n` new ones. */
@@ -81,7 +86,11 @@ export class SignedChain {
 const newSigners = (n: number): Signer[] =>
   Array.from({ length: n }, () => generateSigner('ed25519').signer);
 
-function firstBlock(consenters: readonly Signer[], settings: Settings): Uint8Array {
+function firstBlock(
+  consenters: readonly Signer[],
+  settings: Settings,
+  writers?: readonly Uint8Array[],
+): Uint8Array {
   return makeGenesis({
     settings,
     channel,
@@ -93,7 +102,7 @@ function firstBlock(consenters: readonly Signer[], settings: Settings): Uint8Arr
       identity: publicKeyPem,
       ...(settings.faultModel === 'hybrid' && { counter: members[i]!.counter }),
     })),
-    writers: 'anyone',
+    writers: writers ?? 'anyone',
     administrators: [],
     timestampMs: 0,
     nonce: randomBytes(24),
