@@ -1,6 +1,7 @@
 /** Decides at which orderers commands and gateways read the chain, and opens their clients. */
 import { Client } from '../../client/client.ts';
 import { rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
+import { isAccessDenied } from '../../client/transport/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import { printRestart } from '../terminal/output.ts';
@@ -23,9 +24,8 @@ import { urlsOf } from './responders.ts';
 import {
   fetchWithinChain,
   findLocalRoot,
-  findRoot,
-  isAccessDenied,
   refuseOtherChain,
+  refuseOtherNetwork,
 } from './trusted-root.ts';
 
 /** A firewall that drops the requests to the other members delays each command by this time. */
@@ -105,53 +105,46 @@ export async function findGatewayOrderers(
   return all;
 }
 
-/** `isLocal`: it is from this machine, and not from the orderers. */
+/** Undefined if this machine has none. The client then keeps to the block 0 on which enough orderers agree. */
 async function chooseRoot(urls: readonly string[], trusted?: Uint8Array) {
-  const local = trusted ? rootOf(nodeCrypto, trusted) : findLocalRoot(urls);
-  if (local) await refuseOtherChain(urls, local);
-  return { root: local ?? (await findRoot(urls)), isLocal: local !== undefined };
+  const root = trusted ? rootOf(nodeCrypto, trusted) : findLocalRoot(urls);
+  await (root ? refuseOtherChain(urls, root) : refuseOtherNetwork(urls));
+  return root;
 }
 
-type Chosen = Awaited<ReturnType<typeof chooseRoot>>;
-
 /** Throws unless they are enough to include a correct one. */
-async function findWitnesses(given: readonly string[], { root, isLocal }: Chosen) {
-  // Whoever has chosen block 0 has also chosen the addresses of the members, so they get no request.
-  if (!isLocal) return given;
+async function findWitnesses(given: readonly string[], root: VerifiedConfig | undefined) {
+  // Whoever chooses block 0 also chooses the addresses of the members, so they get no request.
+  if (root === undefined) return given;
   const { urls, shortage } = await findOrderers(given, root, memberTimeoutMs);
   if (shortage !== undefined) throw unconfirmedFailure(shortage);
   return urls;
 }
 
-/** A client that verifies what it reads. `trusted`: by default the block 0 of this machine, or else that of the orderers. */
+/** A client that verifies what it reads. `trusted`: by default the block 0 of this machine. */
 export async function openClient(trusted?: Uint8Array, given = ordererUrls()): Promise<Client> {
-  const chosen = await chooseRoot(given, trusted);
-  const urls = await findWitnesses(given, chosen);
-  return createClient(urls, chosen.root, { isFirstArchive: new Set(given).size === 1 });
+  const root = await chooseRoot(given, trusted);
+  const urls = await findWitnesses(given, root);
+  return createClient(urls, root, { isFirstArchive: new Set(given).size === 1 });
 }
 
 /** Evidence verifies by itself, and is needed most when the orderers show no valid chain. That there is none needs witnesses. */
 export async function readEvidence(): Promise<Evidence[]> {
   const given = ordererUrls();
-  const chosen = await chooseRoot(given);
-  const readAt = (urls: readonly string[]) => createClient(urls, chosen.root).evidence();
-  return findWitnesses(given, chosen).then(readAt, async (error) => {
+  const root = await chooseRoot(given);
+  const readAt = (urls: readonly string[]) => createClient(urls, root).evidence();
+  return findWitnesses(given, root).then(readAt, async (error) => {
     const found = await readAt(given);
     if (found.length === 0) throw error;
     return found;
   });
 }
 
-/**
- * It uses only the given orderers, because no outdated or abandoned chain has a new envelope. It can do without any
- * block 0, because a listed writer needs no right to read.
- */
+/** It uses only the given orderers, because no outdated or abandoned chain has a new envelope. */
 export async function openSubmittingClient(): Promise<Client> {
   const given = ordererUrls();
-  const chosen = await chooseRoot(given).catch((error) => {
-    if (!(error instanceof AggregateError)) throw error;
-  });
-  return createClient(chosen ? await updateUrls(given, chosen.root) : given, chosen?.root);
+  const root = await chooseRoot(given);
+  return createClient(root ? await updateUrls(given, root) : given, root);
 }
 
 const widerClients = new WeakMap<Client, Promise<Client | undefined>>();
@@ -160,9 +153,9 @@ const widerClients = new WeakMap<Client, Promise<Client | undefined>>();
 export function findWiderClient(client: Client): Promise<Client | undefined> {
   const open = async () => {
     const given = ordererUrls();
-    const chosen = await chooseRoot(given);
-    const urls = await findWitnesses(given, chosen);
-    return urls.length > given.length ? createClient(urls, chosen.root) : undefined;
+    const root = await chooseRoot(given);
+    const urls = await findWitnesses(given, root);
+    return urls.length > given.length ? createClient(urls, root) : undefined;
   };
   // A listed writer may lack the right to read, and then finds no further orderer.
   const isClosed = (error: unknown) => isAccessDenied(findProblem(error));

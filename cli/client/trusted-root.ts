@@ -7,7 +7,7 @@ import { chain as chainSchema } from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { Failure } from '../../base/failure.ts';
 import { toHex } from '../../base/text.ts';
-import { findAgreed } from '../../client/ask/rejections.ts';
+import { Reader } from '../../client/ask/reader.ts';
 import { readBlock, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
 import { type Round, Scheduler, type Turn } from '../../client/light/scheduler.ts';
 import { VerificationError } from '../../client/light/source.ts';
@@ -15,18 +15,24 @@ import { patienceMs } from '../../client/light/survey.ts';
 import { witnessesAmong } from '../../client/light/witnesses.ts';
 import type { Fetch } from '../../client/transport/fetch.ts';
 import { httpSource } from '../../client/transport/http-source.ts';
-import { createProblemError, defaultFetch, isRejection } from '../../client/transport/request.ts';
+import {
+  createProblemError,
+  defaultFetch,
+  isAccessDenied,
+  isRejection,
+  ProblemError,
+} from '../../client/transport/request.ts';
 import { systemRuntime } from '../../client/transport/system-runtime.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { blockFile } from '../network/fabric-files.ts';
 import { fetchJson, requestTimeoutMs } from '../network/health.ts';
-import { channelFile, genesisFile, networkHome } from '../network/home.ts';
+import { networkHome } from '../network/home.ts';
 import { findOwnAnchor, findPass, genesisHashOf, readAnchorFile } from './anchors.ts';
 import { channelInUrls, channelOfUrl, selectedGenesisFile } from './connection.ts';
 
 /**
- * The root of trust for the channel at these URLs. Throws an AggregateError if no orderer says which block 0 it has. If this
- * machine has one, each orderer has `localTimeoutMs` for that.
+ * The root of trust for the channel at these URLs. Throws the error of the requests if too few orderers say which block 0 they
+ * have. If this machine has one, each orderer has `localTimeoutMs` for that.
  */
 export async function findRoot(
   urls: readonly string[],
@@ -82,39 +88,26 @@ export const fetchWithinChain =
 const fetchGenesisHash = async (url: string, timeoutMs: number): Promise<string> =>
   (await fetchJson(`${url}/v1/chain`, chainSchema, timeoutMs)).genesis;
 
-/** Asks all orderers for the hash of their block 0, until `choose` returns one. */
-async function askForHashes(
-  urls: readonly string[],
-  timeoutMs: number,
-  choose: (reported: readonly string[]) => string | undefined,
-) {
+/** Resolves as soon as one orderer has this block 0. */
+async function findHolder(urls: readonly string[], root: VerifiedConfig, timeoutMs: number) {
   const sources = [...new Set(urls)];
-  const chosenIn = ({ answers }: Round<string, string>) => choose([...answers.values()]);
+  const hasHolder = ({ answers }: Round<string, string>) =>
+    [...answers.values()].includes(genesisHashOf(root));
   const round = await new Scheduler<string>(systemRuntime).ask<string>({
     sources,
     width: sources.length,
     attempt: ({ source }) => fetchGenesisHash(source, timeoutMs),
-    judge: (round) => (chosenIn(round) === undefined ? Infinity : 0),
+    judge: (round) => (hasHolder(round) ? 0 : Infinity),
   });
+  if (hasHolder(round)) return;
   const { answers, errors } = round;
   // A listed writer needs no token. If correct orderers refuse to let it read, the only one that answers may be a liar.
   const deniedCount = [...errors.values()].filter(isAccessDenied).length;
-  const isClosed = answers.size === 0 || deniedCount >= witnessesAmong(sources.length);
-  if (chosenIn(round) === undefined && isClosed)
+  if (answers.size === 0 || deniedCount >= witnessesAmong(sources.length))
     throw new AggregateError(
       sources.map((url) => errors.get(url) ?? new VerificationError('block 0 is not confirmed')),
     );
-  return { hash: chosenIn(round), answers };
-}
-
-/** Resolves as soon as one orderer has this block 0. */
-async function findHolder(urls: readonly string[], root: VerifiedConfig, timeoutMs: number) {
-  const own = genesisHashOf(root);
-  const { hash, answers } = await askForHashes(urls, timeoutMs, (reported) =>
-    reported.find((each) => each === own),
-  );
-  if (hash !== undefined) return;
-  const others = [...new Set(urls)].filter((url) => answers.has(url));
+  const others = sources.filter((url) => answers.has(url));
   throw new Failure('unverified', `${describeOtherChain(others, root)} (other-chain)`);
 }
 
@@ -130,29 +123,33 @@ function describeOtherChain(urls: readonly string[], { channel }: VerifiedConfig
   return `${cause('the files of this machine')} ${remedy}. To use that network, give it a VERBATIM_HOME of its own, or name its block 0 with --genesis.`;
 }
 
-/** The block 0 on which enough orderers agree, or all that respond. */
-async function findAgreedRoot(urls: readonly string[]): Promise<VerifiedConfig> {
-  const [home, channel] = [networkHome(), channelOfUrl(urls[0]!)];
-  // The first channel shows whose a further one is. A URL that names the channel itself may be that of any network.
-  const first = channel !== undefined && channelInUrls() === undefined && findOwnAnchor(undefined);
+/**
+ * For a further channel whose block 0 this machine lacks: the first channel shows whose it is. A URL that names the channel
+ * itself may be that of any network.
+ */
+export async function refuseOtherNetwork(urls: readonly string[]): Promise<void> {
+  if (channelOfUrl(urls[0]!) === undefined || channelInUrls() !== undefined) return;
+  const first = findOwnAnchor(undefined);
   const ofFirst = urls.map((url) => url.replace(/\/channels\/[^/]+$/, ''));
   if (first) await refuseOtherChain(ofFirst, first);
-  const needed = witnessesAmong(new Set(urls).size);
-  // A liar would choose block 0 if the others are too late.
-  const { answers, hash } = await askForHashes(urls, patienceMs, (all) => findAgreed(all, needed));
-  const agreed = hash ?? findAgreed([...answers.values()], answers.size);
-  if (typeof agreed !== 'string')
-    throw new Failure(
-      'unverified',
-      `Too few orderers agree on block 0 of the channel: ${needed} must. Start those that are down, or copy the right block 0 to ${channel ? channelFile(home, channel) : genesisFile(home)}.`,
-    );
-  const root = await fetchRoot([...new Set(urls)], agreed);
-  if ((channel ?? root.channel) === root.channel) return root;
-  throw new Failure('unverified', `The blocks at ${urls[0]} are those of channel ${root.channel}.`);
 }
 
-export const isAccessDenied = (error: unknown): boolean =>
-  isRejection(error) && [401, 403].includes(error.problem.status);
+/** The block 0 that a client without `trust` would keep to. */
+async function findAgreedRoot(urls: readonly string[]): Promise<VerifiedConfig> {
+  await refuseOtherNetwork(urls);
+  const reader = await new Reader({ orderers: [...new Set(urls)], retryMs: 0 })
+    .open()
+    .catch((error) => {
+      if (error instanceof AggregateError || error instanceof ProblemError) throw error;
+      throw new Failure(
+        'unverified',
+        `The orderers have sent an invalid block 0: ${error.message}.`,
+      );
+    });
+  const root = reader.trustedChain.genesis;
+  if ((channelOfUrl(urls[0]!) ?? root.channel) === root.channel) return root;
+  throw new Failure('unverified', `The blocks at ${urls[0]} are those of channel ${root.channel}.`);
+}
 
 export async function fetchRoot(urls: readonly string[], hash: string): Promise<VerifiedConfig> {
   const read = async ({ source: url, signal }: Turn<string>): Promise<VerifiedConfig> => {

@@ -6,6 +6,7 @@
 import { refusedAddressCode } from '../../base/address-guard.ts';
 import { Failure } from '../../base/failure.ts';
 import { descendsFrom, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
+import { isAccessDenied } from '../../client/transport/request.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import { foundingBlock } from '../../ledger/consortium/founding.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -15,7 +16,6 @@ import { inEach } from '../channel/config-change.ts';
 import { findOwnAnchor, saveOwnAnchor, trustedBytes } from '../client/anchors.ts';
 import { otherUrls } from '../client/connection.ts';
 import { useOrdererKey } from '../client/credentials.ts';
-import { isAccessDenied } from '../client/trusted-root.ts';
 import { hasKey, useNextKey, writeDurably } from '../machine/durable-files.ts';
 import { listOrdererFolders, ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { fetchTip, restChain } from '../members/consenter-change.ts';

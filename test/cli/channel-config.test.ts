@@ -26,7 +26,7 @@ t.test(
     const bytes = Buffer.from(genuine.bytes);
     bytes.write('127.0.0.9', bytes.indexOf('127.0.0.1'));
     liar.port.main.blockOverrides.set(0, { ...genuine, bytes });
-    await t.rejects(fetchConfig([liar.url]), { message: /match its header/ });
+    await t.rejects(fetchConfig([liar.url]), { message: /invalid block 0/ });
   },
 );
 
@@ -73,7 +73,7 @@ t.test('config of a change: block 0 on this machine outweighs the orderers', asy
   const [own, other] = [new TwinChain(), new TwinChain().reconfigure()];
   await t.test('without it, two that disagree are not believed', async (t) => {
     await t.rejects(fetchConfig(mockOrderers(t, [other, own])), {
-      message: /Too few orderers agree/,
+      message: /too few orderers confirm which block 0/,
     });
   });
   writeFileSync(genesisFile(home), own.genesis);

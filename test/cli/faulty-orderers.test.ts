@@ -165,7 +165,7 @@ t.test('block 0: the one orderer that lets a writer read does not choose it', as
   for (const id of [2, 3, 4]) lie(id, /./, () => problemResponse(401, 'no-credentials'));
   process.env['VERBATIM_API'] = urls.join();
   await t.rejects(findRoot(urls));
-  await t.rejects(openClient(), 'nothing is read unverified');
+  await t.rejects((await openClient()).header(0), 'nothing is read unverified');
   await t.resolves(openSubmittingClient());
   writeFileSync(join(process.env['VERBATIM_HOME']!, 'genesis.block'), whole.genesis);
   await t.resolves(openClient(), 'nor does it keep the writer from submitting');
