@@ -31,6 +31,7 @@ import {
   validateEnvelope,
 } from '../../ledger/envelope.ts';
 import { validationCodes } from '../../ledger/envelope-rule.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
 import { rejectionCodes } from '../../orderer/admission/admit-rows.ts';
 import { createRejectionDescriber } from '../../orderer/api-adapter/rejection-details.ts';
 import { batchProofsMax } from '../../proofs/proof-batch.ts';
@@ -44,22 +45,25 @@ const pendingPauseMs = 200;
 export const unknownOutcome = (detail: string, extensions: Problem['extensions'] = {}): Problem =>
   problem('unconfirmed', detail, { ...extensions, outcome: 'unknown' });
 
-/** `envelopes`: one for each entry. Returns the problem of the first entry that would be rejected. */
+/**
+ * `envelopes`: one for each entry. Returns the problem of the first entry that would be rejected, or else by their rows
+ * the envelopes that the chain has for the entries that are repeats.
+ */
 export async function judgeList(
   entries: readonly Entry[],
   envelopes: readonly Uint8Array[],
   { reader, signal }: Context,
   timeoutMs: number,
-): Promise<Problem | undefined> {
+): Promise<ReadonlyMap<number, Uint8Array> | Problem> {
   // One envelope cannot be ordered in part.
-  if (entries.length === 1) return undefined;
+  if (entries.length === 1) return new Map();
   const rows = [...entries.keys()];
   const repeatable = rows.filter((row) => entries[row]!.isSigned || entries[row]!.key);
   const ids = repeatable.map((row) => toHex(computeEnvelopeId(sha256, envelopes[row]!)));
   const found = await findSettled(reader.withSignal(signal), ids, timeoutMs);
   if ('reason' in found)
     return withOrigin(found.reason, entries[repeatable[ids.indexOf(found.id)]!]!.origin);
-  const firsts = new Map(repeatable.map((row, at) => [row, found[at]]));
+  const firsts = new Map(repeatable.flatMap((row, at) => (found[at] ? [[row, found[at]]] : [])));
 
   async function judgeBy(config: ChannelConfig): Promise<Problem | undefined> {
     const pace = createPacer();
@@ -69,7 +73,7 @@ export async function judgeList(
       // A repeat gets its first answer, even if the config in force would reject it.
       const reason = first ? findConflict(entry, first) : findDefect(entry, envelope, config);
       if (reason !== undefined) return withOrigin(reason, entry.origin);
-      await pace(entry.isSigned ? 2 * signingCost + envelope.length : 0);
+      await pace(entry.isSigned || first ? 2 * signingCost + envelope.length : 0);
     }
     return undefined;
   }
@@ -78,10 +82,10 @@ export async function judgeList(
     reader.trustedChain.withConfigs(async ({ configs }) => configs.at(-1)!, ageMsMax);
   const recent = await readConfig();
   const reason = await judgeBy(recent);
-  if (reason === undefined) return undefined;
+  if (reason === undefined) return firsts;
   // A config of the last second may allow the list.
   const newest = await readConfig(0);
-  return newest.block === recent.block ? reason : judgeBy(newest);
+  return newest.block === recent.block ? reason : ((await judgeBy(newest)) ?? firsts);
 }
 
 /**
@@ -129,8 +133,11 @@ async function findKnown(reader: Reader, ids: readonly string[]): Promise<string
 
 function findConflict({ bytes, isSigned }: Entry, first: Uint8Array): Problem | undefined {
   const { id, data } = decodeEnvelope(first);
-  if (!isSigned) return hasData(first, bytes) ? undefined : keyConflictProblem(id);
-  if (hasData(bytes, data)) return undefined;
+  const isSame = isSigned ? hasData(bytes, data) : equalBytes(bytes, data);
+  // Under `writers=anyone`, any client can name any creator.
+  const isGenuine = () => isSignedByCreator(fastestCrypto, first);
+  if (isSame && ((isSigned && equalBytes(bytes, first)) || isGenuine())) return undefined;
+  if (!isSigned) return keyConflictProblem(id);
   const detail = `Transaction ${id} has the same creator and nonce, and other data.`;
   return problem('identity-conflict', detail, { id });
 }

@@ -70,13 +70,16 @@ export const submitTransactions: Handler<SubmitHead['query']> = async (request, 
       envelopes.push(toEnvelope(entry, context));
       await pace(entry.isSigned ? 0 : signingCost + entry.bytes.length);
     }
-    const rejection = (await judgeList(distinct, envelopes, context, remainingMs())) ?? busy;
-    if (rejection !== undefined) return rejection;
-    const items = await client.submitList(envelopes, {
-      ...options,
-      timeoutSeconds: Math.ceil(remainingMs() / 1000),
-    });
-    return items.map((item, row) => itemOutcome(item, distinct[row]!));
+    const firsts = await judgeList(distinct, envelopes, context, remainingMs());
+    if (isProblem(firsts)) return firsts;
+    if (busy !== undefined) return busy;
+    // The ordered envelope of a repeat gets its place at once. One that is signed again would be compared once more.
+    const list = envelopes.map((envelope, row) => firsts.get(row) ?? envelope);
+    const timeoutSeconds = Math.ceil(remainingMs() / 1000);
+    const items = await client.submitList(list, { ...options, timeoutSeconds });
+    return items.map((item, row) =>
+      itemOutcome(firsts.has(row) ? { ...item, duplicate: true } : item, distinct[row]!),
+    );
   });
   return isProblem(outcomes) ? outcomes : wholeListResponse(entries, outcomes, answering);
 };
