@@ -32,7 +32,7 @@ export async function writeStream(
       let inTime = true;
       if (!writeAtOnce(response, chunk.value)) {
         // The unread part counts towards the limit of `buffers` until the client has read it.
-        buffers.add(response);
+        buffers.add(response, undefined, typeof chunk.value === 'string' ? response : chunk.value);
         inTime = await waitForEvent(response, 'drain', slowReaderTimeoutMs);
         buffers.remove(response);
       }

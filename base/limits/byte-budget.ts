@@ -11,10 +11,15 @@ export class ByteBudget<Item> {
     this.#onEvict = onEvict;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** Adds an item, or changes its size and keeps its age. The item itself may be evicted. */
   set(item: Item, bytes: number): void {
     this.#bytes += bytes - (this.#sizes.get(item) ?? 0);
     this.#sizes.set(item, bytes);
+    if (this.#bytes <= this.#bytesMax) return;
     for (const oldest of this.#sizes.keys()) {
       if (this.#bytes <= this.#bytesMax) return;
       this.delete(oldest);
