@@ -17,13 +17,13 @@ import {
   octetStreamType,
   textType,
 } from '../http/media-types.ts';
-import type { App } from './context.ts';
+import type { App, HoldBody } from './context.ts';
 import { rejectIf } from './hooks.ts';
 import { checkBodyType, checkPool } from './request-checks.ts';
 import { bodyTypesOf } from './route-schemas.ts';
 
 export function addBodyParser(app: App): void {
-  const readBody = createBodyReader(app.api.limits);
+  const readBody = createBodyReader(app.api.limits, app.api.holdBody);
   const withInflated = createInflater(app.api.limits);
   const types = [jsonType, octetStreamType, envelopesType, textType, ndjsonType, jsonlType];
   app.addContentTypeParser(types, (request, _payload, done) => {
@@ -49,7 +49,7 @@ export function addBodyParser(app: App): void {
     const handle = route.handler as (request: FastifyRequest) => Promise<unknown>;
     route.handler = (request) =>
       isGzipped(request.headers)
-        ? withInflated(request.body as Uint8Array, (body) =>
+        ? withInflated(request.body as Uint8Array, request.response, (body) =>
             handle(Object.assign(request, { body })),
           )
         : handle(request);
@@ -70,7 +70,10 @@ const emptyBody: Buffer = Buffer.alloc(0);
  * Its result is undefined if the client disconnected before the end of the body. A rejected body is discarded, but
  * read to its end: otherwise a client that is still sending would not see the response.
  */
-export function createBodyReader({ bodyBytesMax: limit, unfinishedBodyBytesMax }: Limits) {
+export function createBodyReader(
+  { bodyBytesMax: limit, unfinishedBodyBytesMax }: Limits,
+  hold?: HoldBody,
+) {
   /** For each unfinished body, the function that ends it. The oldest are rejected: they may never end. */
   const unfinished = new ByteBudget<(problem: Problem) => void>(unfinishedBodyBytesMax, (end) =>
     end(problem('pool-full', 'The bodies of unfinished requests have reached the memory limit.')),
@@ -87,6 +90,8 @@ export function createBodyReader({ bodyBytesMax: limit, unfinishedBodyBytesMax }
   ): Promise<Buffer | Problem | undefined> => {
     const contentLength = Number(request.headers['content-length'] ?? 0);
     if (contentLength > limit) return Promise.resolve(tooLarge(contentLength));
+    const refusal = hold?.(response, contentLength);
+    if (refusal !== undefined) return Promise.resolve(refusal);
     const { headers, httpVersion } = request;
     // HTTP/1.0 has no `100 Continue`: such a client would take it for the final response.
     if (headers.expect !== undefined && httpVersion !== '1.0') response.writeContinue();
@@ -103,8 +108,14 @@ export function createBodyReader({ bodyBytesMax: limit, unfinishedBodyBytesMax }
           return;
         }
         const needed = length + chunk.length;
-        if (needed > limit) {
-          settle(tooLarge(needed));
+        const refusal =
+          needed > limit
+            ? tooLarge(needed)
+            : needed > contentLength
+              ? hold?.(response, needed)
+              : undefined;
+        if (refusal !== undefined) {
+          settle(refusal);
           return;
         }
         if (needed > body.length) body = growBuffer(body, length, needed, contentLength);
@@ -155,8 +166,12 @@ function createInflater({ bodyBytesMax, inflationsMax, inflatedBytesMax }: Limit
   let totalBytes = 0;
   const isFull = (ownBytes: number): boolean => totalBytes - ownBytes >= inflatedBytesMax;
 
-  /** Calls `handle` with the inflated body, unless the body is rejected. */
-  return async (compressed: Uint8Array, handle: (body: Uint8Array) => Promise<unknown>) => {
+  /** Calls `handle` with the inflated body, unless the body is rejected, or its client has left before its turn. */
+  return async (
+    compressed: Uint8Array,
+    response: ServerResponse,
+    handle: (body: Uint8Array) => Promise<unknown>,
+  ) => {
     if (inTurn.pendingCount >= inflationsMax || isFull(0)) return noRoomProblem;
     let heldBytes = 0;
     const hold = (bytes: number): void => {
@@ -166,9 +181,10 @@ function createInflater({ bodyBytesMax, inflationsMax, inflatedBytesMax }: Limit
     hold(compressed.length);
     try {
       const body = await inTurn(async () => {
-        const inflated = isFull(heldBytes)
-          ? noRoomProblem
-          : await inflate(compressed, bodyBytesMax);
+        const inflated =
+          isFull(heldBytes) || response.destroyed
+            ? noRoomProblem
+            : await inflate(compressed, bodyBytesMax);
         if (!isProblem(inflated)) hold(heldBytes + inflated.length);
         return inflated;
       });

@@ -13,6 +13,7 @@ import { AccessControl } from '../access/access-control.ts';
 import type { Client, Role } from '../access/roles.ts';
 import type { ValueOf } from '../formats/json-schema.ts';
 import { BrowserAccess, type BrowserAccessOptions } from '../http/browser-access.ts';
+import type { Problem } from '../http/errors.ts';
 import type { HttpServerOptions } from '../http/http-server.ts';
 import { defaultLimits, type Limits } from '../http/limits.ts';
 import { ResponseBufferLimit } from '../http/response-buffers.ts';
@@ -21,6 +22,9 @@ import type { CancelSignal, Port } from '../port.ts';
 import { type ChannelContext, ChannelContexts } from './channel-contexts.ts';
 import type { ChannelLocation } from './channel-urls.ts';
 import { RetryAfterScheduler } from './retry-after.ts';
+
+/** Returns a problem if there is no room for the body of the request with this response. */
+export type HoldBody = (response: ServerResponse, bytes: number) => Problem | undefined;
 
 export type ServerOptions = Pick<HttpServerOptions, 'getTls' | 'getKeys'> & {
   readonly crypto: Crypto;
@@ -35,6 +39,8 @@ export type ServerOptions = Pick<HttpServerOptions, 'getTls' | 'getKeys'> & {
   readonly isDraining?: () => boolean;
   /** For a server without a ledger. It gives each route another handler, and keeps its path, schemas and checks. */
   readonly replaceHandler?: (route: RouteOptions) => void;
+  /** For a server with one budget. It gets the size of a body before that is read, and when it grows beyond it. */
+  readonly holdBody?: HoldBody;
 };
 
 /** The state that all requests share. */
