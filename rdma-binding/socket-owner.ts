@@ -18,16 +18,25 @@ let hasAnswered = false;
 export function findPeerUser(endpoints: Endpoints): number | undefined {
   const { localAddress, localPort, remoteAddress, remotePort } = endpoints;
   if (!localAddress || !localPort || !remoteAddress || !remotePort) return undefined;
-  addon ??= loadAddon() as Addon;
+  addon ??= findAddon();
   const user = addon.socketOwner(remoteAddress, remotePort, localAddress, localPort);
   if (user === undefined) return hasAnswered ? undefined : readPeerUser(endpoints);
   hasAnswered = true;
   return user < 0 ? undefined : user;
 }
 
+/** A sidecar also runs where there is no addon. */
+function findAddon(): Addon {
+  try {
+    return loadAddon() as Addon;
+  } catch {
+    return { socketOwner: () => undefined };
+  }
+}
+
 /**
- * The same from the kernel's list of all sockets, for kernels without `sock_diag`. Reading it takes
- * milliseconds. Only for IPv4 and the loopback address of IPv6.
+ * The same from the kernel's list of all sockets, without the addon or for kernels without `sock_diag`.
+ * Reading it takes milliseconds. Only for IPv4 and the loopback address of IPv6.
  */
 export function readPeerUser(endpoints: Endpoints): number | undefined {
   const own = listedForms(endpoints.localAddress, endpoints.localPort);

@@ -19,8 +19,12 @@ import { type Client, unrestrictedClient } from './roles.ts';
 /** The setting `api.access`. */
 export type AccessRule =
   | { readonly kind: 'anyone' }
-  /** `isOwner` is called for each request. */
-  | { readonly kind: 'owner'; readonly isOwner: (socket: Socket) => boolean }
+  /** `isOwner` is called for each request. `remedy` ends the detail of a refusal, in place of that of an orderer. */
+  | {
+      readonly kind: 'owner';
+      readonly isOwner: (socket: Socket) => boolean;
+      readonly remedy?: string;
+    }
   | { readonly kind: 'clients'; readonly clients: ClientList };
 
 export type AccessPolicy = {
@@ -133,10 +137,10 @@ function findClient(request: AccessRequest, rule: AccessRule | undefined): Clien
   const isForwarded = hasProxyHeader(request.headers);
   if (!isForwarded && rule.isOwner(request.socket)) return unrestrictedClient;
   const source = isForwarded ? 'a proxy' : 'another user';
-  return problem(
-    'foreign-user',
-    `The request comes from ${source}, and \`api.access\` is owner. \`verbatim network access clients\` lets in clients with a token.`,
-  );
+  const {
+    remedy = '`api.access` is owner. `verbatim network access clients` lets in clients with a token.',
+  } = rule;
+  return problem('foreign-user', `The request comes from ${source}, and ${remedy}`);
 }
 
 /** A token decides before a certificate: a proxy may have a certificate, and pass tokens on. */

@@ -51,7 +51,7 @@ export function openClientAccess(
     if (last !== undefined && last.api.access !== api.access)
       log({ level: 'info', message: `${spell('api.access')} changed`, access: api.access });
     const withoutClients: AccessRule =
-      api.access === 'anyone' ? { kind: 'anyone' } : { kind: 'owner', isOwner };
+      api.access === 'anyone' ? { kind: 'anyone' } : { kind: 'owner', isOwner: isOwnConnection };
     const policy: AccessPolicy = {
       rule: list === undefined ? withoutClients : { kind: 'clients', clients: list },
       requestsPerSecond: api.requestsPerSecond,
@@ -65,7 +65,7 @@ export function openClientAccess(
 }
 
 /** Root can read the keys of the owner anyway. */
-const isOwner = oncePerObject((socket: Socket): boolean => {
+export const isOwnConnection: (socket: Socket) => boolean = oncePerObject((socket: Socket) => {
   const user = findPeerUser(socket);
   return user !== undefined && (user === 0 || user === process.geteuid?.());
 });
