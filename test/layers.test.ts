@@ -121,7 +121,7 @@ const layers: Readonly<Record<string, Rule>> = {
   cli: command,
   'cli/commands/': command,
   'cli/status/': { imports: [...command.imports, 'p-limit'] },
-  'cli/sidecar/': { imports: [...command.imports, 'fastify', '@fastify/swagger'] },
+  'cli/sidecar/': { imports: [...command.imports, 'fastify', '@fastify/swagger', 'p-limit'] },
   'cli/ssh/': command,
   'cli/coordination/': command,
   'cli/consortium/': command,

@@ -80,9 +80,9 @@ const entries = {
   },
   'foreign-user': {
     status: 403,
-    title: 'This orderer serves only the user that runs it',
+    title: 'This server serves only the user that runs it',
     remedy:
-      'To let in other users and machines, change `api.access` with `verbatim network access`.',
+      'To let in other users and machines, change `api.access` with `verbatim network access`, or give a sidecar a `--token-file`.',
   },
   'config-unauthorised': {
     status: 403,
@@ -234,6 +234,11 @@ const entries = {
     title: 'The sidecar cannot use the orderers with its credentials, its key or its settings',
     remedy:
       'Keep the request, and repeat it. `detail` and the log of the sidecar tell its operator the cause.',
+  },
+  'sidecar-full': {
+    status: 503,
+    title: 'The sidecar has no memory for this request at the moment',
+    remedy: 'Send the same request again after `Retry-After`. Nothing of it was submitted.',
   },
   'pool-full': {
     status: 503,

@@ -74,6 +74,17 @@ export type BlockView = {
   readonly textLength: () => number;
 };
 
+function viewOfHead(head: BlockHead): BlockView {
+  const text = blockText(head);
+  return { head, text: () => text, textLength: () => text.length };
+}
+
+export function viewOf(block: ParsedBlock, detail: TransactionDetail): BlockView {
+  const { head } = block;
+  if (detail === 'none') return viewOfHead(head);
+  return { head, text: () => block.toJson(detail), textLength: () => block.jsonLength(detail) };
+}
+
 /** The memory of a head, besides that of each signature. */
 const headBytes = 1_000;
 const signatureBytes = 400;
@@ -139,14 +150,10 @@ export function createBlockCache(port: ChannelPort, sha256: Crypto['sha256'], ca
   ): Promise<BlockView | Problem> {
     if (detail === 'none') {
       const head = await readHead(number);
-      if (isProblem(head)) return head;
-      const text = blockText(head);
-      return { head, text: () => text, textLength: () => text.length };
+      return isProblem(head) ? head : viewOfHead(head);
     }
     const block = await read(number);
-    if (isProblem(block)) return block;
-    const { head } = block;
-    return { head, text: () => block.toJson(detail), textLength: () => block.jsonLength(detail) };
+    return isProblem(block) ? block : viewOf(block, detail);
   }
 
   /**

@@ -1,18 +1,18 @@
 /** `verbatim sidecar`: gives an application in any language the protection of the client library. */
 import { Failure } from '../../base/failure.ts';
-import { Client } from '../../client/client.ts';
 import { rootOf } from '../../client/light/configs.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
-import { readToken } from '../../orderer/files/tls-files.ts';
 import { genesisOption, ordererUrls, readTrustedGenesis } from '../client/connection.ts';
 import { createSigner, writerCommand } from '../client/envelopes.ts';
 import { findGatewayOrderers } from '../client/readers.ts';
 import { parseOperationsListen } from '../coordination/gateway-flags.ts';
+import { openAccess } from '../sidecar/access.ts';
+import { openClients } from '../sidecar/clients.ts';
+import type { Log } from '../sidecar/outage-log.ts';
 import { explainListen, isLoopbackHost, waitForStopSignal } from '../terminal/listen.ts';
-import { printRestart } from '../terminal/output.ts';
 
-/** An application soon learns that too few orderers answer, and decides itself how long it goes on. */
-const retryMs = 10_000;
+const log: Log = (level, message, fields) =>
+  console.error(JSON.stringify({ time: new Date(), level, message, ...fields }));
 
 const sidecar = writerCommand(
   'sidecar',
@@ -21,7 +21,11 @@ const sidecar = writerCommand(
 )
   .addOption(genesisOption())
   .option('--listen <address>', 'its address (default: 127.0.0.1:8000)', parseOperationsListen)
-  .option('--token-file <file>', 'the token that requests must have; needed unless on loopback')
+  .option(
+    '--token-file <file>',
+    'the token that requests must have (default: serve only this user, on loopback)',
+  )
+  .option('--read-only', 'serve only reads, which need no key')
   .option('--hosts <names...>', 'sites whose pages may use it, as in the setting api.hosts')
   .action(async (flags) => {
     const { listen = { host: '127.0.0.1', port: 8000 }, tokenFile, hosts = [] } = flags;
@@ -30,15 +34,14 @@ const sidecar = writerCommand(
         'usage',
         `Whoever reaches ${listen.host} could sign with your key. Name a token with --token-file, or listen on 127.0.0.1.`,
       );
-    const token = tokenFile === undefined ? undefined : readToken(tokenFile);
+    const access = openAccess(tokenFile, log);
     const genesis = readTrustedGenesis(flags.genesis);
     const { channel } = rootOf(crypto, genesis);
-    const sign = await createSigner({ ...flags, channel });
+    const sign = flags.readOnly ? undefined : await createSigner({ ...flags, channel });
     const orderers = await findGatewayOrderers([...new Set(ordererUrls())], genesis);
-    const trust = { crypto, genesis };
-    const client = new Client({ orderers, trust, retryMs, onRestart: printRestart });
+    const getClient = openClients(orderers, genesis, log);
     const { buildSidecar } = await import('../sidecar/server.ts');
-    const app = buildSidecar({ client, channel, sign, token, hosts });
+    const app = buildSidecar({ getClient, channel, sign, access, log, hosts });
     // A log on a full disk or a closed pipe must not end the sidecar.
     process.stderr.on('error', () => {});
     const stopped = waitForStopSignal();

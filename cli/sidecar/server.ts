@@ -3,80 +3,91 @@
  * web sites are the same. Each route gets a handler that answers from the verifying client. A route without one is refused,
  * so a route that is added to the orderers is never passed on unverified.
  */
-import { BlockList } from 'node:net';
+import assert from 'node:assert';
 import type {} from '@fastify/swagger';
 import type { FastifyInstance, FastifyRequest, RouteOptions } from 'fastify';
-import { AccessControl } from '../../api/access/access-control.ts';
-import { ClientList, hashToken } from '../../api/access/client-list.ts';
-import { isProblem, problem } from '../../api/http/errors.ts';
-import { authorise } from '../../api/rest/request-checks.ts';
+import type { AccessControl } from '../../api/access/access-control.ts';
+import { problem, schemaProblem } from '../../api/http/errors.ts';
 import { healthResponse } from '../../api/rest/routes/health.ts';
+import type { KeyQuery } from '../../api/rest/routes/transactions.ts';
 import { buildServer } from '../../api/rest/server.ts';
-import { messageOf } from '../../base/attempt.ts';
-import { gauge } from '../../base/metrics/metric.ts';
 import { version } from '../../base/version.ts';
-import type { Reader } from '../../client/ask/reader.ts';
 import { type Client, readerOf } from '../../client/client.ts';
-import { readLatestHeader } from '../../client/read/chain-ends.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import {
-  MetricRegistry,
-  metricsContentType,
-} from '../../orderer/host/operations/metric-registry.ts';
 import type { WriterSigner } from '../client/envelopes.ts';
-import { type Handler, problemOf } from './handler.ts';
+import { Budget, defaultBudgetBytes } from './budget.ts';
+import type { Handler } from './handler.ts';
+import { Health } from './health.ts';
+import { addMetrics } from './metrics.ts';
+import { type Log, OutageLog } from './outage-log.ts';
+import { checkReadiness } from './readiness.ts';
 import * as readHandlers from './reads.ts';
+import { Requests } from './requests.ts';
 import { sidecarSchemaOf } from './schemas.ts';
-import { streamHandlers } from './streams.ts';
+import { Streams } from './streams.ts';
 import { submitTransactions } from './submit.ts';
 
 export type SidecarOptions = {
-  /** It must have `trust`. */
-  readonly client: Client;
+  /** The client must have `trust`. It is another one when the orderers have other addresses. */
+  readonly getClient: () => Client;
   readonly channel: string;
-  readonly sign: WriterSigner;
-  /** Without one, every program that reaches the port may use it. */
-  readonly token?: string | undefined;
+  /** Undefined for a sidecar that only reads. */
+  readonly sign: WriterSigner | undefined;
+  readonly access: AccessControl;
+  readonly log: Log;
   readonly hosts?: readonly string[];
+  readonly budgetBytes?: number;
 };
 
 /** These routes say nothing about the chain. */
 const keptOperations = ['getLiveness', 'getProblemType', 'getOpenApi', 'getReference', 'getAsset'];
 /** Half of the limit of an orderer, because the envelopes are longer than their data. */
 const bodyBytesMax = 16 << 20;
-const readinessTimeoutMs = 5_000;
 
-export function buildSidecar({
-  client,
-  channel,
-  sign,
-  token,
-  hosts = [],
-}: SidecarOptions): FastifyInstance {
-  const reader = readerOf(client);
+export function buildSidecar(options: SidecarOptions): FastifyInstance {
+  const { getClient, channel, sign, access, log, hosts = [] } = options;
+  const budget = new Budget(
+    options.budgetBytes ?? defaultBudgetBytes,
+    () => app.api.responseBuffers.bytes,
+  );
+  const outages = new OutageLog(log);
+  const health = new Health((closed) => checkReadiness(getClient(), sign, closed), outages);
+  const requests = new Requests(budget, outages);
+  const streams = new Streams(getClient, budget, outages);
   const handlers: Record<string, Handler<never>> = {
     submitTransactions,
     ...readHandlers,
-    ...streamHandlers,
-    getReadiness: readinessHandler(reader),
+    ...streams.handlers,
+    ...(sign === undefined && keylessHandlers),
   };
+
+  function createHandler({ url, schema, config }: RouteOptions) {
+    const { operationId = '' } = schema!;
+    // A probe must get its answer, however busy the sidecar is.
+    if (operationId === 'getReadiness')
+      return async ({ client }: FastifyRequest) =>
+        healthResponse((await health.check()).checks, client.roles.has('reader'));
+    const handle = handlers[operationId];
+    if (handle === undefined)
+      return async () => problem('unverifiable', `No block proves the answer of ${url}.`);
+    return (request: FastifyRequest) =>
+      requests.serve(request, config?.isLarge === true, (signal) => {
+        const client = getClient().withSignal(signal);
+        const context = { client, reader: readerOf(client), sign: sign ?? noSigner, signal };
+        return handle(request as never, context);
+      });
+  }
+
   const replaceHandler = (route: RouteOptions): void => {
     const { operationId = '' } = route.schema!;
     if (keptOperations.includes(operationId)) return;
-    const handle = handlers[operationId];
-    route.schema = { ...sidecarSchemaOf(route.schema!), hide: handle === undefined };
-    route.handler = async (request: FastifyRequest) => {
-      if (handle === undefined)
-        return problem('unverifiable', `No block proves the answer of ${route.url}.`);
-      if ((request.location.name ?? channel) !== channel)
-        return problem('no-such-channel', `This sidecar serves only the channel ${channel}.`);
-      const closed = new AbortController();
-      request.response.once('close', () => closed.abort());
-      const context = { client, reader, sign, signal: closed.signal };
-      return handle(request as never, context).catch((error) =>
-        closed.signal.aborted ? undefined : problemOf(error),
-      );
-    };
+    const handle = createHandler(route);
+    const hide = operationId !== 'getReadiness' && !(operationId in handlers);
+    route.schema = { ...sidecarSchemaOf(route.schema!), hide };
+    route.handler = (request: FastifyRequest) =>
+      (request.location.name ?? channel) === channel
+        ? handle(request)
+        : problem('no-such-channel', `This sidecar serves only the channel ${channel}.`);
   };
   const port = {
     version,
@@ -85,71 +96,47 @@ export function buildSidecar({
     channels: () => [],
     checks: () => [],
   };
-  const app = buildServer(port, {
+  const app: FastifyInstance = buildServer(port, {
     crypto: nodeCrypto,
-    logger: { error: (fields, message) => console.error(JSON.stringify({ message, ...fields })) },
-    limits: { bodyBytesMax },
+    logger: { error: (fields, message) => log('error', message, fields) },
+    limits: { bodyBytesMax, unreadResponseBytesMax: budget.unreadBytesMax },
     browsers: { hosts },
-    access: accessFor(token),
+    access,
     replaceHandler,
+    holdBody: (response, bytes) => requests.holdBody(response, bytes),
   });
-  addMetrics(app, reader);
+  const getHeight = () => readerOf(getClient()).trustedChain.seenHeight;
+  const onClosed = addMetrics(app, { budget, outages, getHeight });
+  app.addHook('onRequest', ({ routeOptions }, { raw }, done) => {
+    const [operation = 'other', startMs] = [routeOptions.schema?.operationId, performance.now()];
+    raw.on('close', () => {
+      onClosed(operation, raw, performance.now() - startMs);
+      requests.onClose(raw);
+    });
+    done();
+  });
+  app.addHook('onListen', async () => void health.watch());
+  app.addHook('preClose', async () => {
+    health.close();
+    streams.stop();
+  });
   return app;
 }
 
-function accessFor(token: string | undefined): AccessControl {
-  if (token === undefined) return new AccessControl();
-  const entry = { roles: ['writer'], tokenSha256: hashToken(token) } as const;
-  const rule = {
-    kind: 'clients',
-    clients: new ClientList(new Map([['application', entry]])),
-  } as const;
-  const policy = { rule, requestsPerSecond: 0, trustedProxies: new BlockList() };
-  return new AccessControl(() => policy);
-}
+/** No handler that `keylessHandlers` lets run uses it. */
+const noSigner: WriterSigner = Object.assign(() => assert.fail('the sidecar has no key'), {
+  identity: { msp: '', pem: '' },
+});
 
-/** It is ready if enough orderers confirm the newest block now. Probes need no token, so those that overlap share one check. */
-function readinessHandler(reader: Reader): Handler {
-  const check = () =>
-    readLatestHeader(reader, {
-      retryMs: () => 0,
-      signal: AbortSignal.timeout(readinessTimeoutMs),
-    }).then(
-      ({ number }) => ({ status: 'pass', observed: `block ${number} is the newest` }) as const,
-      (error) => ({ status: 'fail', observed: messageOf(error) }) as const,
-    );
-  let checking: ReturnType<typeof check> | undefined;
-  return async ({ client }) => {
-    checking ??= check().finally(() => (checking = undefined));
-    return healthResponse({ orderers: await checking }, client.roles.has('reader'));
-  };
-}
+const findByNamedWriter: typeof readHandlers.findTransactionByKey = async (request, context) => {
+  const { identity, client }: KeyQuery = request.query;
+  return (identity ?? client) === undefined
+    ? schemaProblem('identity', 'is required, because a sidecar with --read-only has no key')
+    : readHandlers.findTransactionByKey(request, context);
+};
 
-function addMetrics(app: FastifyInstance, reader: Reader): void {
-  const metrics = new MetricRegistry();
-  const labels = ['operation', 'status'];
-  const requests = metrics.histogram(
-    'verbatim_sidecar_request_duration_seconds',
-    'Time from a request to the end of its response.',
-    labels,
-  );
-  metrics.add(() => [
-    gauge(
-      'verbatim_sidecar_height',
-      'The most blocks that it has verified.',
-      reader.trustedChain.seenHeight,
-    ),
-    gauge('verbatim_sidecar_streams', 'Open streams.', app.api.streams.size),
-  ]);
-  app.addHook('onRequest', async ({ routeOptions }, { raw }) => {
-    const [operation = 'other', startMs] = [routeOptions.schema?.operationId, performance.now()];
-    raw.once('close', () =>
-      requests.with(operation, `${raw.statusCode}`).observe((performance.now() - startMs) / 1000),
-    );
-  });
-  app.get('/metrics', { schema: { hide: true } }, async ({ raw }, reply) => {
-    const client = authorise(app.api.access, 'reader', undefined, raw, {});
-    if (isProblem(client)) throw client;
-    return reply.type(metricsContentType).send(await metrics.text());
-  });
-}
+const keylessHandlers: Record<string, Handler<never>> = {
+  submitTransactions: async () =>
+    problem('sidecar-refused', 'The sidecar was started with --read-only, and has no key.'),
+  findTransactionByKey: findByNamedWriter,
+};

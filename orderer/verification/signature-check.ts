@@ -110,7 +110,7 @@ function findWriterKey(writers: EnvelopeRule['writers']): FindKey {
 }
 
 /** As `FabricConfig.evaluate` with one signature, which is verified later and with others. */
-function findKeyByPolicy(config: FabricConfig): FindKey {
+export function findKeyByPolicy(config: FabricConfig): FindKey {
   const policy = config.policies.find('/Channel/Writers');
   if (policy === undefined) return () => false;
   const isSatisfiedBy = (identity: Identity | undefined): boolean =>

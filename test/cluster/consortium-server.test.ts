@@ -7,14 +7,12 @@ import { provideKey } from '../../cli/machine/durable-files.ts';
 import { listOrdererFolders } from '../../cli/machine/orderer-folder.ts';
 import { readSettingsFile, settingsFile, writeJson } from '../../cli/network/orderer-settings.ts';
 import { verbatim, withClockOff } from '../networks/command-line.ts';
-import { foundConsortium, type Server, untilReady } from '../networks/consortium.ts';
+import { addressOf, foundConsortium, type Server, untilReady } from '../networks/consortium.ts';
 
 const { folder, servers, founding, addServer, agree } = await foundConsortium(t);
 const [alpha, beta, gamma, delta] = servers as [Server, Server, Server, Server];
 const anchor = join(folder, 'main.anchor');
 const keyFileOf = ({ home }: Server) => join(listOrdererFolders(home)[0]!, 'key.pem');
-const addressOf = ({ apiPort, transportPort }: Server) =>
-  `--host 127.0.0.1 --api-port ${apiPort} --transport-port ${transportPort}`.split(' ');
 const submitToTrade = (server: Server) => server.require(['submit', '--channel', 'trade'], 'data');
 
 t.test("a member's server: the ordinary commands work, under the member's name", async (t) => {

@@ -10,12 +10,12 @@ import { parsePass, readPass } from '../../client/pass.ts';
 import { createKeyFetch, createKeyIdentity } from '../../client/transport/key-connection.ts';
 import { generateSigner, signerFromPem } from '../../ledger/crypto/node.ts';
 import { verbatim } from '../networks/command-line.ts';
-import { foundConsortium, type Server } from '../networks/consortium.ts';
+import { addressOf, foundConsortium, type Server } from '../networks/consortium.ts';
 import { reserveBasePort } from '../networks/ports.ts';
-import { startSidecar } from '../networks/sidecar.ts';
+import { startLoggingSidecar, startSidecar } from '../networks/sidecar.ts';
 import { until } from '../support/until.ts';
 
-const { folder, servers, agree } = await foundConsortium(t);
+const { folder, servers, agree, addServer } = await foundConsortium(t);
 const [alpha, beta, ...others] = servers as [Server, Server, Server, Server];
 const [file, key] = [join(folder, 'shop.pass'), join(folder, 'shop.pem')];
 writeFileSync(file, await beta.require(['get', 'pass']));
@@ -50,6 +50,29 @@ t.test('pass: reads at all members, and what they are shown is useless to them',
   t.match(await beta.run(['get', 'pass', '--key', key]), { code: 7, stdout: /^$/ });
 });
 
+t.test('pass: the sidecar finds an orderer at the address of a renewed pass', async (t) => {
+  const renewed = join(folder, 'renewed.pass');
+  writeFileSync(renewed, readFileSync(file));
+  const own = { ...environment, VERBATIM_PASS: renewed };
+  const { url, readLog } = await startLoggingSidecar(
+    t,
+    own,
+    await reserveBasePort(t),
+    '--read-only',
+  );
+  const moved = await addServer('moved');
+  await beta.require(['move', ...addressOf(moved)]);
+  writeFileSync(renewed, await alpha.require(['get', 'pass']));
+  const findUrls = () =>
+    readLog().find(({ orderers }) => orderers)?.['orderers'] as string[] | undefined;
+  await until(findUrls);
+  t.strictSame(
+    new Set(findUrls()!.map((each) => new URL(each).origin)),
+    new Set([alpha, moved, ...others].map((server) => server.url)),
+  );
+  await until(async () => (await fetch(`${url}/readyz`)).ok);
+});
+
 t.test('pass: library, commands and sidecar work while their own member is down', async (t) => {
   await beta.kill();
   const signer = signerFromPem(readFileSync(key, 'utf8'));
@@ -73,6 +96,8 @@ t.test('pass: library, commands and sidecar work while their own member is down'
 });
 
 t.test("pass: ends with its member's key", async (t) => {
+  const writer = ['--key', key, '--msp', 'beta'];
+  const sidecar = await startLoggingSidecar(t, environment, await reserveBasePort(t), ...writer);
   const next = join(folder, 'next.pem');
   writeFileSync(`${next}.pub`, await alpha.require(['keygen', next]));
   const approvers = [alpha, ...others, { ...alpha, key: next }];
@@ -80,4 +105,18 @@ t.test("pass: ends with its member's key", async (t) => {
   orderers.delete(beta.url);
   await until(async () => (await statusesAt('/v1/blocks/1')).every((status) => status === 401));
   t.match(await verbatim(['get', 'block', '1'], environment), { code: 7 });
+
+  const write = async () => {
+    const init = { method: 'POST', headers: { 'content-type': 'text/plain' }, body: 'paid' };
+    const response = await fetch(`${sidecar.url}/v1/transactions`, init);
+    return [response.status, JSON.parse(await response.text()).code];
+  };
+  await t.test('the sidecar answers 503, and goes on with a renewed pass', async (t) => {
+    await until(() => sidecar.readLog().some(({ code }) => code === 'sidecar-refused'));
+    t.equal((await fetch(`${sidecar.url}/readyz`)).status, 503);
+    t.strictSame(await write(), [503, 'sidecar-refused']);
+    writeFileSync(file, await alpha.require(['get', 'pass']));
+    await until(async () => (await fetch(`${sidecar.url}/readyz`)).ok);
+    t.strictSame(await write(), [200, undefined]);
+  });
 });

@@ -222,10 +222,17 @@ t.test('sidecar: gives the answers of an orderer', async (t) => {
     ...[`${block.number}:0@${block.hash}`, `1@${'0'.repeat(64)}`, '999', 'x'].map(
       (after) => `transactions/stream?after=${after}&${until}`,
     ),
+    `transactions/stream?from=1&${until}&positions=plain`,
+    `transactions/stream?from=${block.number}&index=1&${until}`,
+    `blocks/stream?from=latest&${until}&transactions=full`,
+    'blocks/stream?from=3&until=2',
+    'blocks/stream?from=999&until=2',
+    `headers/stream?after=1&${until}`,
+    `headers/stream?from=2020-02-30T00:00:00Z&${until}`,
     'channels/main/blocks/1',
     'channels/other/blocks/1',
   ];
-  /** All pages. Each orderer has its own set of signatures, and begins a stream with an id. The texts of problems differ. */
+  /** All pages. Each orderer has its own set of signatures. The texts of problems differ. */
   async function read(base: string, path: string): Promise<string> {
     const response = await fetch(base + path);
     const text = await response.text();
@@ -233,10 +240,7 @@ t.test('sidecar: gives the answers of an orderer', async (t) => {
     const [, next] = /<(.*)>; rel="next"/.exec(response.headers.get('link') ?? '') ?? [];
     const rest = next === undefined ? '' : await read(base, next);
     return (
-      text.replace(
-        /"signatures":\[.*?\]|"(configBlock|bytes|consenter)":[^,}]*|(?<=^retry.*\n\n)id.*\n\n/g,
-        '',
-      ) + rest
+      text.replace(/"signatures":\[.*?\]|"(configBlock|bytes|consenter)":[^,}]*/g, '') + rest
     ).replace(/\[\]$/, '');
   }
   for (const path of paths)

@@ -31,6 +31,10 @@ export type Server = {
   kill(): Promise<void>;
 };
 
+/** The flags with which an orderer moves to this server. */
+export const addressOf = ({ apiPort, transportPort }: Server): string[] =>
+  `--host 127.0.0.1 --api-port ${apiPort} --transport-port ${transportPort}`.split(' ');
+
 /** Each server takes two ports, so there is room for eight. */
 export async function createServers(t: Test) {
   const folder = await makeTempFolder(t);

@@ -11,7 +11,7 @@ export async function runUntil(
   owner: Owner,
   command: readonly string[],
   pattern: RegExp,
-  options: SpawnOptions = {},
+  { onOutput, ...options }: SpawnOptions & { readonly onOutput?: (all: string) => void } = {},
 ) {
   const child = spawn(command[0]!, command.slice(1), {
     ...options,
@@ -21,7 +21,10 @@ export async function runUntil(
   owner.teardown(async () => child.kill() && (await closed));
   let [output, hasEnded] = ['', false];
   for (const stream of [child.stdout!, child.stderr!])
-    stream.on('data', (text) => (output += text));
+    stream.on('data', (text) => {
+      output += text;
+      onOutput?.(output);
+    });
   void closed.then(() => (hasEnded = true));
   await until(() => hasEnded || pattern.test(output));
   const match = pattern.exec(output);
@@ -29,13 +32,28 @@ export async function runUntil(
   return match;
 }
 
-/** Resolves to its URL. */
-export async function startSidecar(
+/** `readLog` returns the lines of its log so far. */
+export async function startLoggingSidecar(
   owner: Owner,
   env: NodeJS.ProcessEnv,
   port: number,
   ...flags: string[]
 ) {
   const command = [process.execPath, commandLine, 'sidecar', '--listen', `${port}`, ...flags];
-  return (await runUntil(owner, command, /Sidecar of \S+ at (\S+),/, { env }))[1]!;
+  let output = '';
+  const onOutput = (all: string): void => {
+    output = all;
+  };
+  const [, url = ''] = await runUntil(owner, command, /Sidecar of \S+ at (\S+),/, {
+    env,
+    onOutput,
+  });
+  const readLog = (): Record<string, unknown>[] =>
+    (output.match(/^{.*}$/gm) ?? []).map((line) => JSON.parse(line));
+  return { url, readLog };
 }
+
+/** Resolves to its URL. */
+export const startSidecar = async (
+  ...all: Parameters<typeof startLoggingSidecar>
+): Promise<string> => (await startLoggingSidecar(...all)).url;

@@ -1,4 +1,5 @@
 /** Lets a fake orderer serve the blocks of a test, which may cut them back as a restore does. */
+import { oncePerObject } from '../../base/per-object.ts';
 import { copyAtOrderer } from './certified-block.ts';
 import type { FakeChannel } from './fake-port.ts';
 import { scannedRecords } from './scanned-records.ts';
@@ -12,7 +13,7 @@ export function serveBlocks(
   kept: readonly number[] = [0],
 ): void {
   const index = ordererCount++;
-  const copy = (block: Uint8Array): Uint8Array => copyAtOrderer(block, index);
+  const copy = oncePerObject((block: Uint8Array) => copyAtOrderer(block, index));
   const records = scannedRecords(
     () => blocks.map(copy),
     () => channel.oldest,

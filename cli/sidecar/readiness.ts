@@ -1,0 +1,72 @@
+/** Checks whether the sidecar can do its job now: read the newest block, and write. */
+import type { HealthJson } from '../../api/formats/json-types.ts';
+import { type Problem, problem } from '../../api/http/errors.ts';
+import { messageOf } from '../../base/attempt.ts';
+import { withTimeout } from '../../base/signals.ts';
+import { type Client, readerOf } from '../../client/client.ts';
+import { readLatestHeader } from '../../client/read/chain-ends.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
+import { creatorOf, payloadOf } from '../../ledger/envelope.ts';
+import { readFabricConfig } from '../../ledger/fabric/config.ts';
+import { empty, equalBytes } from '../../ledger/protobuf.ts';
+import { findKeyByPolicy } from '../../orderer/verification/signature-check.ts';
+import type { WriterSigner } from '../client/envelopes.ts';
+import { problemOf } from './handler.ts';
+
+/** `problem`: that of the check that fails. */
+export type Readiness = { readonly checks: HealthJson['checks']; readonly problem?: Problem };
+
+const timeoutMs = 5_000;
+
+const passed = (observed: string) => ({ status: 'pass', observed }) as const;
+const failed = ({ detail }: Problem) => ({ status: 'fail', observed: detail }) as const;
+
+/** It never throws. `sign`: undefined for a sidecar that only reads. */
+export async function checkReadiness(
+  client: Client,
+  sign: WriterSigner | undefined,
+  closed: AbortSignal,
+): Promise<Readiness> {
+  const reader = readerOf(client);
+  try {
+    // An orderer confirms its newest block only if it hears from a quorum, which is what a write needs.
+    const { number } = await withTimeout(closed, timeoutMs, (signal) =>
+      readLatestHeader(reader, { retryMs: () => 0, signal }),
+    );
+    const orderers = passed(`block ${number} is the newest`);
+    if (sign === undefined) return { checks: { orderers } };
+    const config = await reader.trustedChain.withConfigs(async ({ configs }) => configs.at(-1)!);
+    if (isWriter(config, sign))
+      return { checks: { orderers, writer: passed('the key may write') } };
+    const detail = `The key of the sidecar is no writer of the channel, with the MSP id "${sign.identity.msp}". Have it listed, or start a sidecar that only reads with --read-only.`;
+    const refusal = problem('sidecar-refused', detail);
+    return { checks: { orderers, writer: failed(refusal) }, problem: refusal };
+  } catch (error) {
+    const reason = describe(error);
+    return { checks: { orderers: failed(reason) }, problem: reason };
+  }
+}
+
+function describe(error: unknown): Problem {
+  try {
+    return problemOf(error);
+  } catch {
+    return problem(
+      'unconfirmed',
+      `Too few orderers confirm the newest block: ${messageOf(error)}.`,
+    );
+  }
+}
+
+function isWriter(config: ChannelConfig, sign: WriterSigner): boolean {
+  const payload = payloadOf(sign(empty));
+  if (config.kind === 'fabric') {
+    const fabric = readFabricConfig(fastestCrypto, config.channel, config.fabricConfig);
+    return findKeyByPolicy(fabric)(payload, -1) !== false;
+  }
+  const creator = creatorOf(payload)!;
+  return (
+    config.settings.writers === 'anyone' || config.writers.some((each) => equalBytes(each, creator))
+  );
+}
