@@ -360,7 +360,8 @@ function timestamp(ms: number): Uint8Array {
   ]);
 }
 
-function timestampMs(bytes: Uint8Array): number {
+/** 0 if it is absent or malformed. */
+export function timestampMs(bytes: Uint8Array): number {
   const reader = new FieldReader(bytes);
   const ms =
     reader.uint(proto.Timestamp.seconds) * 1000 +

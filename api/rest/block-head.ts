@@ -22,14 +22,16 @@ export type BlockHead = {
 
 export const placeJson = ({ block, index }: Place): PlaceJson => ({ number: String(block), index });
 
-export function placeIn(
-  {
-    header: { number, hash, time },
-  }: { readonly header: Pick<HeaderJson, 'number' | 'hash' | 'time'> },
-  index: number,
-): PlaceJson {
+/** What a place says about its block. */
+export type PlaceHead = { readonly header: Pick<HeaderJson, 'number' | 'hash' | 'time'> };
+
+export function placeIn({ header: { number, hash, time } }: PlaceHead, index: number): PlaceJson {
   return time === null ? { number, index, hash } : { number, index, hash, time };
 }
+
+/** `placeIn` as text. */
+export const placeText = ({ header: { number, hash, time } }: PlaceHead, index: number): string =>
+  `{"number":"${number}","index":${index},"hash":"${hash}"${time === null ? '' : `,"time":"${time}"`}}`;
 
 export function placeInSummary({ number, hash, timeMs }: BlockSummary, index: number): PlaceJson {
   return placeIn({ header: { number: String(number), hash, time: formatTime(timeMs) } }, index);

@@ -4,21 +4,21 @@
  * the slices.
  */
 
+import { oncePerObject } from '../../base/per-object.ts';
+import { toHex } from '../../base/text.ts';
 import { createTurnQueue } from '../../base/turn-queue.ts';
 import type { CreatorName } from '../../ledger/block-record.ts';
 import { headerTypeNames } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { envelopeIdOf, parseEnvelope } from '../../ledger/envelope.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { isFingerprint, matchesFilter } from '../formats/envelope-content.ts';
-import type { ListedTransactionJson } from '../formats/json-types.ts';
+import type { CreatorJson } from '../formats/json-types.ts';
 import type { ChannelPort } from '../port.ts';
-import type { ParsedBlock } from './block-cache.ts';
-import { placeIn } from './block-head.ts';
+import { type PlaceHead, placeText } from './block-head.ts';
 import type { Step } from './list-range.ts';
 import { enumParameter, parameter } from './route-schemas.ts';
-import { hex } from './text.ts';
-import { contentOf, type Decoding, decodeData, withData } from './transaction-content.ts';
+import { contentOf, type Decoding, decodeData } from './transaction-content.ts';
 
 export const filterParameters = {
   creator: parameter<string>(
@@ -38,6 +38,9 @@ export type ScanOptions = {
   /** −1 reads from the newest transaction to the oldest. Default: 1. */
   readonly step?: Step;
 };
+
+/** What a scan reads of a block. */
+export type ScannedBlock = { readonly head: PlaceHead; readonly envelopes: readonly Uint8Array[] };
 
 /** `text`: its JSON. */
 type Match = { readonly index: number; readonly text: string };
@@ -133,7 +136,7 @@ export class TransactionScan {
   }
 
   /** Examines transactions from index `from` on: at least one if there is one, perhaps not all. */
-  async nextSlice(block: ParsedBlock, from: number, matchesMax: number): Promise<Slice> {
+  async nextSlice(block: ScannedBlock, from: number, matchesMax: number): Promise<Slice> {
     const { step = 1 } = this.#options;
     if (from === (step > 0 ? 0 : block.envelopes.length - 1)) this.#cost += blockCost;
     if (this.#isTurnOver) {
@@ -157,20 +160,32 @@ export class TransactionScan {
     return this.#cost - this.#costAtLastTurn >= costPerTurnMax;
   }
 
-  /** `ListedTransactionJson` as text. Undefined if the transaction does not match the filter. */
-  #describe(block: ParsedBlock, index: number): string | undefined {
+  /**
+   * `ListedTransactionJson` as text. Undefined if the transaction does not match the filter. With `JSON.stringify` of one
+   * object, a stream of small transactions has two thirds of this rate.
+   */
+  #describe(block: ScannedBlock, index: number): string | undefined {
     const { decode, hasPlace } = this.#options;
-    const { content, data } = contentOf(this.#sha256, block.envelopes[index]!);
+    const envelope = block.envelopes[index]!;
+    const { content, data, signer } = contentOf(this.#sha256, envelope);
     if (!matchesFilter(content, this.#options)) return undefined;
-    const id = hex(computeEnvelopeId(this.#sha256, block.envelopes[index]!));
-    const place = hasPlace && { block: placeIn(block.head, index) };
-    const members: ListedTransactionJson = { id, index, ...content, ...place };
+    const id = toHex(envelopeIdOf(this.#sha256, envelope, parseEnvelope(envelope) && signer));
+    const { type, creator, time, size } = content;
+    let text = `{"id":"${id}","index":${index},"type":"${type}","creator":${creatorText(creator)},"time":${quote(time)},"size":${size}`;
+    if (hasPlace) text += `,"block":${placeText(block.head, index)}`;
     const decoded = decode && decodeData(data, decode);
-    return decoded?.kind === 'decoded'
-      ? withData(members, decoded.json)
-      : JSON.stringify({ ...members, dataError: decoded?.why });
+    if (decoded === undefined) return `${text}}`;
+    return decoded.kind === 'decoded'
+      ? `${text},"data":${decoded.json}}`
+      : `${text},"dataError":${JSON.stringify(decoded.why)}}`;
   }
 }
+
+/** For a text without characters that JSON escapes. */
+const quote = (text: string | null): string => (text === null ? 'null' : `"${text}"`);
+
+/** The same object stands for all transactions of a creator. */
+const creatorText = oncePerObject((creator: CreatorJson) => JSON.stringify(creator));
 
 const nameOf = (creator: string): CreatorName =>
   isFingerprint(creator) ? { fingerprint: creator.toLowerCase() } : { mspId: creator };

@@ -7,7 +7,7 @@ import { isProblem } from '../../http/errors.ts';
 import { formatId } from '../../http/event-stream.ts';
 import { eventsType } from '../../http/media-types.ts';
 import { compactText } from '../../http/responses.ts';
-import type { BlockView, ParsedBlock, TransactionDetail } from '../block-cache.ts';
+import type { BlockView, TransactionDetail } from '../block-cache.ts';
 import { type EventFormat, openStream } from '../chain-stream.ts';
 import type { App } from '../context.ts';
 import {
@@ -22,7 +22,7 @@ import {
 import type { SchemaName } from '../schemas.ts';
 import { base64 } from '../text.ts';
 import { decodeParameter } from '../transaction-content.ts';
-import { filterParameters, TransactionScan } from '../transaction-scan.ts';
+import { filterParameters, type ScannedBlock, TransactionScan } from '../transaction-scan.ts';
 import { detailParameter } from './blocks.ts';
 import { indexSchema } from './transaction-lists.ts';
 
@@ -66,7 +66,10 @@ const producesEvents = (name: string, schema: SchemaName) => {
 const eventText = (id: string, name: string, json: string): string =>
   `id: ${id}\nevent: ${name}\ndata: ${json}\n\n`;
 
-const knownBlock = ({ number, hash }: HeaderJson): KnownBlock => ({ number: Number(number), hash });
+const knownBlock = ({ number, hash }: Pick<HeaderJson, 'number' | 'hash'>): KnownBlock => ({
+  number: Number(number),
+  hash,
+});
 
 export const blockEvents = (detail: TransactionDetail): EventFormat<BlockView> => ({
   hasIndexes: false,
@@ -139,7 +142,7 @@ export const headerEvents: EventFormat<HeaderEventJson> = {
 };
 
 /** A block ends with its position as an id, so that a client without matches advances, too. */
-export const transactionEvents = (scan: TransactionScan): EventFormat<ParsedBlock> => ({
+export const transactionEvents = (scan: TransactionScan): EventFormat<ScannedBlock> => ({
   hasIndexes: true,
   read: (blockCache, number) => blockCache.read(number),
   async events(block, from, positionOf) {
