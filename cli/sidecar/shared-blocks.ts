@@ -9,24 +9,21 @@ import type { Events } from '../../api/rest/chain-stream.ts';
 import { ByteBudget } from '../../base/limits/byte-budget.ts';
 import { waitFor } from '../../base/waits.ts';
 import { AbandonedBlockError } from '../../client/follow/abandoned-blocks.ts';
-import type { ProvedBlock } from '../../client/verify/current-chain.ts';
-
-/** Names the block that a stream needs next. */
-export type Link = { readonly number: number; readonly previousHash: string };
+import type { FeedBlock, Link } from './feed.ts';
 
 export type SharedBlock = {
-  readonly block: ProvedBlock;
+  readonly block: FeedBlock;
   readonly verifiedAtMs: number;
   /** What streams have made of it, by their query and the first index. */
   readonly events: Map<string, Promise<Events>>;
   bytes: number;
 };
 
-/** Yields verified blocks from this one on, without end. */
-export type Follow = (link: Link, signal: AbortSignal) => AsyncIterator<ProvedBlock>;
+/** Yields verified blocks from this one on, without end. `until`: the last one that is needed so far. */
+export type Follow = (link: Link, until: number, signal: AbortSignal) => AsyncIterator<FeedBlock>;
 
 type Feed = {
-  readonly blocks: AsyncIterator<ProvedBlock>;
+  readonly blocks: AsyncIterator<FeedBlock>;
   readonly closed: AbortController;
   readonly idleTimer: NodeJS.Timeout;
   next: Link;
@@ -45,10 +42,10 @@ type Demand = {
   until: number;
 };
 
-/** What a feed holds while it receives a block of the usual size. */
-const feedBytes = 4 << 20;
+/** What a feed holds while it catches up: two pages of blocks. */
+const feedBytes = 8 << 20;
 /** A feed that was opened brings this much before another position can take it. */
-const readAheadBytes = 1 << 20;
+const readAheadBytes = 3 << 20;
 const feedIdleMs = 5_000;
 /** An open stream of the client relies on a survey for as long. An older block may have been abandoned since. */
 const blockAgeMsMax = 10_000;
@@ -112,7 +109,10 @@ export class SharedBlocks {
   /** Calls `format` once for all streams that give the same key. */
   shareEvents(shared: SharedBlock, key: string, format: () => Promise<Events>): Promise<Events> {
     return shared.events.getOrInsertComputed(key, async () => {
-      const events = await format();
+      const events = await format().catch((error) => {
+        shared.events.delete(key);
+        throw error;
+      });
       shared.bytes += key.length + 2 * events.chunk.length;
       if (this.#blocks.get(shared.block.header.previousHash) === shared)
         this.#sizes.set(shared, shared.bytes);
@@ -138,7 +138,7 @@ export class SharedBlocks {
   #serve({ link, until }: Demand, isRepeat = false): boolean {
     const open = this.#feeds.get(link.previousHash);
     if (isRepeat && open?.isReading) return true;
-    const feed = open ?? this.#open(link);
+    const feed = open ?? this.#open(link, until);
     if (feed === undefined) return false;
     feed.until = Math.max(feed.until, until);
     feed.creditBytes = readAheadBytes;
@@ -148,7 +148,7 @@ export class SharedBlocks {
   }
 
   /** At the limit, it replaces a feed that pauses. The foremost one stays, so that catching up never delays the newest blocks. */
-  #open(next: Link): Feed | undefined {
+  #open(next: Link, until: number): Feed | undefined {
     if (this.#feeds.size >= this.#feedsMax) {
       const behind = [...this.#feeds.values()].sort((a, b) => b.next.number - a.next.number);
       const paused = behind.slice(1).findLast(({ isReading }) => !isReading);
@@ -162,11 +162,11 @@ export class SharedBlocks {
       this.#serveAll();
     };
     const feed: Feed = {
-      blocks: this.#follow(next, closed.signal),
+      blocks: this.#follow(next, until, closed.signal),
       closed,
       idleTimer: setTimeout(onIdle, feedIdleMs).unref(),
       next,
-      until: next.number,
+      until,
       creditBytes: 0,
       isReading: false,
     };
@@ -192,10 +192,10 @@ export class SharedBlocks {
     this.#serveAll();
   }
 
-  #onBlock(feed: Feed, block: ProvedBlock): void {
+  #onBlock(feed: Feed, block: FeedBlock): void {
     const { number, previousHash } = feed.next;
     const { hash } = block.header;
-    const bytes = headerBytes + block.bytes.length + envelopeBytes * block.envelopes.length;
+    const bytes = headerBytes + block.size + envelopeBytes * block.envelopes.length;
     const shared = { block, verifiedAtMs: performance.now(), events: new Map(), bytes };
     const outdated = this.#blocks.get(previousHash);
     if (outdated !== undefined) this.#sizes.delete(outdated);

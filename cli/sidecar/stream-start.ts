@@ -5,7 +5,7 @@ import { type Problem, problem } from '../../api/http/errors.ts';
 import type { BlockName } from '../../client/arguments.ts';
 import type { Client } from '../../client/client.ts';
 import { onProblem } from '../../client/transport/request.ts';
-import type { Link } from './shared-blocks.ts';
+import type { Link } from './feed.ts';
 
 export type Start = {
   /** The first block. If the chain has not reached that, the block that follows the newest one. */

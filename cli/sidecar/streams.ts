@@ -29,31 +29,30 @@ import { blockEvents, headerEvents, transactionEvents } from '../../api/rest/rou
 import { type ScanOptions, TransactionScan } from '../../api/rest/transaction-scan.ts';
 import { anySignal } from '../../base/signals.ts';
 import { type Client, readerOf } from '../../client/client.ts';
-import { followBlocks } from '../../client/follow/streams.ts';
 import { describeHeaderEvent } from '../../client/read/transaction-json.ts';
-import type { ProvedBlock } from '../../client/verify/current-chain.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Budget } from './budget.ts';
+import { type FeedBlock, followFrom, type Link } from './feed.ts';
 import { type Handler, problemOf, toParsedBlock } from './handler.ts';
 import type { OutageLog } from './outage-log.ts';
-import { type Follow, type Link, type SharedBlock, SharedBlocks } from './shared-blocks.ts';
+import { type Follow, type SharedBlock, SharedBlocks } from './shared-blocks.ts';
 import { findStart, isInChain, type Start } from './stream-start.ts';
 
 /** How a stream makes its events. Streams with the same `key` make the same ones. */
 type Form = {
   readonly key: string;
   readonly hasIndexes: boolean;
-  format(block: ProvedBlock, index: number, positionOf: PositionOf): Events | Promise<Events>;
+  format(block: FeedBlock, index: number, positionOf: PositionOf): Promise<Events>;
 };
 
 const formOf = <Read extends object>(
   key: readonly unknown[],
   { hasIndexes, events }: EventFormat<Read>,
-  read: (block: ProvedBlock) => Read,
+  read: (block: FeedBlock) => Read | Promise<Read>,
 ): Form => ({
   key: JSON.stringify(key),
   hasIndexes,
-  format: (block, index, positionOf) => events(read(block), index, positionOf),
+  format: async (block, index, positionOf) => events(await read(block), index, positionOf),
 });
 
 type Range = {
@@ -81,23 +80,28 @@ export class Streams {
 
   readonly handlers: Readonly<Record<string, Handler<never>>> = {
     streamBlocks: this.#handler(({ transactions }: { transactions: TransactionDetail }) =>
-      formOf(['blocks', transactions], blockEvents(transactions), (block) =>
-        viewOf(toParsedBlock(block), transactions),
+      formOf(['blocks', transactions], blockEvents(transactions), async (block) =>
+        viewOf(toParsedBlock(await block.certify()), transactions),
       ),
     ),
-    streamHeaders: this.#handler(() => formOf(['headers'], headerEvents, describeHeaderEvent)),
+    streamHeaders: this.#handler(() =>
+      formOf(['headers'], headerEvents, async (block) =>
+        describeHeaderEvent(await block.certify()),
+      ),
+    ),
     streamTransactions: this.#handler(({ creator, type, decode }: ScanOptions) => {
       const options = { creator, type, decode, hasPlace: true };
       const scan = new TransactionScan(fastestCrypto.sha256, options);
-      return formOf(['transactions', options], transactionEvents(scan), toParsedBlock);
+      return formOf(
+        ['transactions', options],
+        transactionEvents(scan),
+        ({ header, envelopes }) => ({ head: { header }, envelopes }),
+      );
     }),
   };
 
   constructor(getClient: () => Client, budget: Budget, outages: OutageLog) {
-    const follow: Follow = ({ number: from, previousHash: hash }, signal) => {
-      const known = from === 0 ? undefined : { number: from - 1, hash };
-      return followBlocks(readerOf(this.#client), { from, known }, { signal });
-    };
+    const follow: Follow = (...range) => followFrom(readerOf(this.#client), ...range);
     this.#budget = budget;
     this.#shared = new SharedBlocks(follow, budget.streamsBytes);
     this.#outages = outages;
@@ -192,7 +196,7 @@ export class Streams {
       if (begun !== undefined && begun.hash !== hash)
         return problem('history-replaced', `Block ${link.number} was replaced.`);
       const { index } = place;
-      const format = async () => form.format(block, index, positionOf);
+      const format = () => form.format(block, index, positionOf);
       let events: Events = { chunk: '' };
       if (link.number === place.block) {
         if (!(Date.parse(time ?? '') < fromMs))
@@ -225,7 +229,7 @@ export class Streams {
         if (part.length > 0) parts.push(part);
         length += part.length;
         shared = find();
-        if (length > 0 && length + (shared?.block.bytes.length ?? Infinity) > joinedBytesMax) break;
+        if (length > 0 && length + (shared?.block.size ?? Infinity) > joinedBytesMax) break;
       }
       return parts.length === 1 ? parts[0]! : Buffer.concat(parts.map((part) => Buffer.from(part)));
     };

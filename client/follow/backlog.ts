@@ -24,6 +24,10 @@ import { describeTransactions, type VerifiedTransaction } from '../verify/chain-
 /** A block of the current chain, without its certificate. */
 export type LinkedBlock = KnownBlock & {
   readonly previousHash: string;
+  readonly time: string | null;
+  readonly envelopes: readonly Uint8Array[];
+  /** As an orderer has sent it. Its certificate may be unverified. */
+  readonly bytes: Uint8Array;
   readonly describe: () => readonly VerifiedTransaction[];
 };
 
@@ -101,7 +105,12 @@ async function readPage(reader: Reader, turn: OrdererTurn, from: number, countMa
       certified
         ? certified.transactions
         : describeTransactions(crypto, { number, hash, time: time as string | null }, data);
-    linked.push({ number, hash, previousHash: toHex(header.previousHash), describe });
+    const content = {
+      time: certified ? certified.header.time : time!,
+      envelopes: data,
+      bytes: sent[row]!,
+    };
+    linked.push({ number, hash, previousHash: toHex(header.previousHash), ...content, describe });
   }
   return linked;
 }

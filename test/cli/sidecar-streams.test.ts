@@ -1,7 +1,7 @@
 /** What the streams of the sidecar share, and what they must not share. */
 import t, { type Test } from 'tap';
+import type { FeedBlock } from '../../cli/sidecar/feed.ts';
 import { type Follow, SharedBlocks } from '../../cli/sidecar/shared-blocks.ts';
-import type { ProvedBlock } from '../../client/verify/current-chain.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
 import { serveBlocks } from '../support/served-blocks.ts';
 import { SignedChain } from '../support/signed-chain.ts';
@@ -82,19 +82,18 @@ t.test('sidecar streams: a stream is told where to resume when the sidecar stops
 });
 
 t.test('shared blocks: streams at many positions take turns with few feeds', async (t) => {
-  const bytes = new Uint8Array(300_000);
   const signals: AbortSignal[] = [];
   let openMax = 0;
-  const follow: Follow = async function* (link, signal) {
+  const follow: Follow = async function* (link, _until, signal) {
     signals.push(signal);
     openMax = Math.max(openMax, signals.filter(({ aborted }) => !aborted).length);
     for (let { number } = link; ; number++) {
       await new Promise(setImmediate);
       const header = { number: `${number}`, hash: `${number}`, previousHash: `${number - 1}` };
-      yield { header, bytes, envelopes: [] } as unknown as ProvedBlock;
+      yield { header, size: 1 << 20, envelopes: [] } as unknown as FeedBlock;
     }
   };
-  const shared = new SharedBlocks(follow, 24 << 20);
+  const shared = new SharedBlocks(follow, 48 << 20);
   const never = new AbortController().signal;
   const readTen = async (first: number): Promise<number[]> => {
     const numbers: number[] = [];
