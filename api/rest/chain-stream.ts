@@ -221,10 +221,9 @@ export function streamChain<Read extends object>(
     place.block = first;
     // `latest` will be another block when a client reconnects that has received none. With hashes, such
     // a client must also learn if the blocks before its first one were replaced meanwhile.
-    if ((from === 'latest' || hasHashes) && unchecked === undefined) {
-      const id = await idBefore(blockCache, first, index, hasHashes);
-      if (id !== undefined) yield id;
-    }
+    const needsId = (from === 'latest' || hasHashes) && unchecked === undefined;
+    const firstId = needsId ? await idBefore(blockCache, first, index, hasHashes) : undefined;
+    if (firstId !== undefined) yield firstId;
     const heights = heightWaiters.watch(heartbeatIntervalMs, signal);
     try {
       while (unchecked !== undefined) {
@@ -238,7 +237,7 @@ export function streamChain<Read extends object>(
         const next = place.block;
         if (until !== undefined && next > until) {
           // An EventSource reconnects after the end. With this position, that request gets 204.
-          if (next === first)
+          if (next === first && firstId === undefined)
             yield (await idBefore(blockCache, next, 0, hasHashes)) ??
               formatId(formatPosition(next - 1));
           return 'end';

@@ -62,6 +62,8 @@ type Range = {
   readonly fromMs: number;
   readonly until: number;
   readonly hasHashes: boolean;
+  /** True if the stream begins with a position, by the rule of an orderer. */
+  readonly needsId: boolean;
 };
 
 /** The events of small blocks are joined up to this size, because each write has a cost. */
@@ -150,7 +152,7 @@ export class Streams {
       const fromMs = isTime(query.from) ? Date.parse(query.from) : Number.NaN;
       const ended = anySignal(signal, this.#stopped.signal);
       const chunks = this.#read(
-        { start, place, fromMs, until, hasHashes },
+        { start, place, fromMs, until, hasHashes, needsId: hasHashes || from === 'latest' },
         { ...form, key },
         server.api.limits.heartbeatIntervalMs,
         ended,
@@ -177,7 +179,7 @@ export class Streams {
   }
 
   async *#read(
-    { start, place, fromMs, until, hasHashes }: Range,
+    { start, place, fromMs, until, hasHashes, needsId }: Range,
     form: Form,
     heartbeatIntervalMs: number,
     signal: AbortSignal,
@@ -234,7 +236,7 @@ export class Streams {
       return parts.length === 1 ? parts[0]! : Buffer.concat(parts.map((part) => Buffer.from(part)));
     };
 
-    const id = idBefore(start, place, positionOf);
+    const id = needsId ? idBefore(start, place, positionOf) : undefined;
     if (id !== undefined) yield formatId(id);
     // An EventSource reconnects after the end. With a position, that request gets 204.
     else if (place.block > until) yield formatId(formatPosition(place.block - 1));
