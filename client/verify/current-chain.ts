@@ -32,6 +32,7 @@ import {
   isTemporary,
   ResponseError,
   rejectedResponse,
+  totalFailure,
 } from '../transport/request.ts';
 import { systemRuntime } from '../transport/system-runtime.ts';
 import {
@@ -131,7 +132,7 @@ export class CurrentChain {
 
   /**
    * Notes which blocks are known to exist by now. It waits up to `waitMs` for a survey, which the verification of an answer
-   * would need in any case, and throws only if the orderers refuse to let this client read.
+   * would need in any case, and throws only if the orderers refuse to let this client read, or most have another chain.
    */
   async markEnd(waitMs: number, signal: AbortSignal | undefined): Promise<IsEarlier> {
     if (this.#recent(surveyAgeMsMax) === undefined) {
@@ -139,6 +140,7 @@ export class CurrentChain {
       const late = this.light.scheduler.pause(waitMs, anySignal(signal, done.signal));
       const surveyed = this.#survey().catch((error) => {
         if (isAccessDenied(error)) throw error;
+        if (error.isOtherChain) throw totalFailure('nothing was sent', [error]);
       });
       await Promise.race([surveyed, late]).finally(() => done.abort());
     }
@@ -315,16 +317,19 @@ export class CurrentChain {
   #survey(): Promise<Known> {
     this.#surveying ??= this.light
       .survey(undefined, 'blocks')
-      .then((survey) => {
-        if (survey.undisputed === undefined)
-          throw rejectedResponse('unproven', survey.doubt!, true);
-        this.#known = {
-          survey,
-          configs: configsUpTo(survey.undisputed),
-          atMs: systemRuntime.now(),
-        };
-        return this.#known;
-      }, throwAsResponse)
+      .then(
+        (survey) => {
+          if (survey.undisputed === undefined)
+            throw rejectedResponse('unproven', survey.doubt!, true);
+          this.#known = {
+            survey,
+            configs: configsUpTo(survey.undisputed),
+            atMs: systemRuntime.now(),
+          };
+          return this.#known;
+        },
+        (error) => throwSurveyFailure(error, this.#sources.length),
+      )
       .finally(() => (this.#surveying = undefined));
     return this.#surveying;
   }
@@ -345,6 +350,15 @@ function describe(
 ): HeaderJson {
   const { writers } = findEpoch(configs, header.number).config.settings;
   return describeHeader(header, hash, parseCertificate(metadata)!, writers);
+}
+
+/** Like `throwAsResponse`, and marks the failure of a survey in which most orderers have shown an invalid chain. */
+function throwSurveyFailure(error: unknown, sourceCount: number): never {
+  const errors: unknown[] = error instanceof AggregateError ? error.errors : [];
+  const invalid = errors.filter((each) => each instanceof VerificationError);
+  if (2 * invalid.length <= sourceCount) throwAsResponse(error);
+  const why = `verification failed: ${invalid[0]!.message}`;
+  throw Object.assign(rejectedResponse(commonReason(errors)!, why), { isOtherChain: true });
 }
 
 /** Turns an error of the light client into one by which a request decides whether to try again. */

@@ -199,6 +199,10 @@ export class Submission {
     }
     if (this.#options.needsProofs) await this.#prove(turn, placed);
     const failure = await this.#findInBlocks(turn, placed);
+    // The orderers of another network agree on a place, too. So only one whose block is pruned or closed is taken at its word.
+    if (failure !== undefined && !isRejection(failure))
+      for (const { item, claim } of placed)
+        if (claim.status === 200) item.acceptances.set(turn.source, { status: 202 });
     for (const item of items) {
       if (item.result === undefined) this.#judgeAcceptances(item);
       if (item.result !== undefined || item.refusals.size > 0) this.#sharing?.onAnswer(item);
