@@ -3,35 +3,40 @@ import t from 'tap';
 import { Client } from '../../client/client.ts';
 import type { FetchInit } from '../../client/transport/fetch.ts';
 import { hasUnknownOutcome, ProblemError } from '../../client/transport/request.ts';
-import { splitList } from '../../ledger/envelope.ts';
+import { down, mockNetwork, type Orderer, rejecting, silent } from '../client/mock-network.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
-
-type Orderer = (init: FetchInit) => Response | Promise<Response>;
 
 const envelope = new Writer().envelope('a');
 const id = transactionIdOf(envelope);
+const network = await mockNetwork(t);
+const { at, refusing } = network;
+const limits = { silenceMs: 20, retryMs: 0 };
 
+/** The orderers differ from correct ones only in their answers to submissions. */
 const clientOf = (...orderers: Orderer[]): Client =>
-  new Client({
-    orderers: orderers.map((_, index) => `http://127.0.0.1/${index}`),
-    silenceMs: 20,
-    retryMs: 0,
-    fetch: async (url, init) => orderers[Number(url.split('/')[3])]!(init),
-  });
+  network.clientOf(
+    orderers.map((each) => at(/^POST/, each)),
+    limits,
+  );
+
+/** A client that may not read. */
+function writerOf(...orderers: Orderer[]): Client {
+  const closed = orderers.map((each) => at(/^POST/, each, rejecting(401, 'no-credentials')));
+  return new Client({ ...network.optionsOf(closed), ...limits });
+}
 
 const isList = ({ headers }: FetchInit): boolean => !!headers?.['content-type']?.includes('vnd');
 /** Answers a list with one item, and a single envelope with a problem. */
 const answering =
   (status: number, code: string, members: object = {}): Orderer =>
-  (init) =>
+  (_, init) =>
     isList(init)
       ? Response.json([{ index: 0, status, ...members, problem: { code, detail: code } }])
       : Response.json({ status, code, detail: code, ...members }, { status });
 
 const withoutCredentials = answering(401, 'no-credentials');
 const mayHaveAccepted: Readonly<Record<string, Orderer>> = {
-  'is silent': ({ signal }) =>
-    new Promise((_, reject) => signal?.addEventListener('abort', () => reject(signal.reason))),
+  'is silent': silent,
   'loses the connection': () => {
     throw new TypeError('fetch failed', { cause: { code: 'UND_ERR_SOCKET' } });
   },
@@ -44,10 +49,16 @@ const errorOf = (call: Promise<unknown>): Promise<unknown> => call.catch((error)
 for (const [behaviour, first] of Object.entries(mayHaveAccepted)) {
   t.test(`submit: the outcome is unknown if an orderer ${behaviour}`, async (t) => {
     for (const other of [withoutCredentials, answering(409, 'identity-conflict', { id })]) {
-      const error = await errorOf(clientOf(first, other, other, other).submit(envelope));
-      t.ok(error instanceof AggregateError && hasUnknownOutcome(error));
-      const [item] = await clientOf(first, other, other, other).submitList([envelope]);
-      t.has(item, { status: 503, id, problem: { outcome: 'unknown' } });
+      // A client that may read waits until its timeout for the block of the other envelope.
+      for (const [create, options] of [
+        [writerOf, {}],
+        [clientOf, { timeoutSeconds: 0.2 }],
+      ] as const) {
+        const error = await errorOf(create(first, other, other, other).submit(envelope, options));
+        t.ok(error instanceof AggregateError && hasUnknownOutcome(error));
+        const [item] = await create(first, other, other, other).submitList([envelope], options);
+        t.has(item, { status: 503, id, problem: { outcome: 'unknown' } });
+      }
     }
   });
 
@@ -67,19 +78,14 @@ t.test('submit: an envelope that all orderers have refused has no unknown outcom
 
 t.test('submitData: the rejection of a repeat leaves the first attempt unknown', async (t) => {
   const posts = [mayHaveAccepted['loses the connection']!, withoutCredentials];
-  const client = new Client({
-    orderers: ['http://127.0.0.1/0'],
-    fetch: async (_, init) => (init.body ? posts.shift()!(init) : Response.json({})),
-  });
+  const client = network.clientOf([at(/^POST/, (url, init) => posts.shift()!(url, init))]);
   const error = await errorOf(client.submitData(envelope, { idempotencyKey: 'key' }));
   t.ok(hasUnknownOutcome(error) && !(error instanceof ProblemError));
+  t.equal(posts.length, 0);
 });
 
 t.test('submitList: a rejection that no other orderer confirms is not reported', async (t) => {
   const liar = answering(403, 'not-a-writer', { id });
-  const down: Orderer = () => {
-    throw new TypeError('fetch failed', { cause: { code: 'ECONNREFUSED', syscall: 'connect' } });
-  };
   for (const other of [down, answering(503, 'pool-full')]) {
     const [item] = await clientOf(other, other, other, liar).submitList([envelope]);
     t.has(item, { status: 503, id, problem: { outcome: 'unknown' } });
@@ -89,24 +95,15 @@ t.test('submitList: a rejection that no other orderer confirms is not reported',
 });
 
 /** Takes the first `room()` items of each list, and answers the others with `pool-full`. */
-const withFullPool =
-  (room: (items: readonly Uint8Array[]) => number): Orderer =>
-  ({ body }) => {
-    const sent = splitList(body as Uint8Array)!;
+const withFullPool = (room: (items: readonly Uint8Array[]) => number): Orderer =>
+  refusing((sent) => {
     const takenCount = room(sent);
-    return Response.json(
-      sent.map((each, index) => ({
-        ...{ index, id: transactionIdOf(each), status: 200 },
-        ...(index >= takenCount && { status: 429, problem: { code: 'pool-full' } }),
-      })),
+    return sent.map((_, row) =>
+      row < takenCount ? undefined : { status: 429, code: 'pool-full' },
     );
-  };
-
-const repeatingClientOf = (...orderers: Orderer[]): Client =>
-  new Client({
-    orderers: orderers.map((_, index) => `http://127.0.0.1/${index}`),
-    fetch: async (url, init) => orderers[Number(url.split('/')[3])]!(init),
   });
+
+const repeatingClientOf = (...orderers: Orderer[]): Client => network.clientOf(orderers);
 
 const createEnvelopes = (length: number): Uint8Array[] =>
   Array.from({ length }, (_, index) => new Writer().envelope(`${index}`));
@@ -134,7 +131,7 @@ t.test('submitList: what is sent to a full pool is linear in the list', async (t
   const results = await repeatingClientOf(takeTen).submitList(envelopes);
   const ids = envelopes.map(transactionIdOf);
   t.strictSame(
-    results,
+    results.map(({ index, id, status }) => ({ index, id, status })),
     ids.map((id, index) => ({ index, id, status: 200 })),
   );
   t.strictSame(taken, ids, 'in their order');
@@ -159,16 +156,9 @@ t.test('submitList: one full pool does not shorten the lists for other orderers'
 t.test('submitList: a liar cannot reject what a full pool has not got again', async (t) => {
   let requestCount = 0;
   const firstIsFull = withFullPool(({ length }) => (++requestCount === 1 ? 0 : length));
-  const liar: Orderer = ({ body }) =>
-    Response.json(
-      splitList(body as Uint8Array)!.map((_, index) => ({
-        index,
-        status: 403,
-        problem: { code: 'not-a-writer' },
-      })),
-    );
-  const down = answering(503, 'not-a-consenter');
-  const client = repeatingClientOf(firstIsFull, liar, down, down);
+  const liar = refusing((sent) => sent.map(() => ({ status: 403, code: 'not-a-writer' })));
+  const removed = at(/^POST/, answering(503, 'not-a-consenter'));
+  const client = repeatingClientOf(firstIsFull, liar, removed, removed);
   const statuses = (await client.submitList(createEnvelopes(4))).map(({ status }) => status);
   t.strictSame(statuses, [200, 200, 200, 200]);
 });

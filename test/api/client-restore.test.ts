@@ -1,50 +1,58 @@
 /** Streams of the client library when the orderers are restored to an earlier block. `fetch` is a mock. */
-import t from 'tap';
+import t, { type Test } from 'tap';
+import { toHex } from '../../base/text.ts';
 import { Client } from '../../client/client.ts';
 import { AbandonedBlockError } from '../../client/follow/abandoned-blocks.ts';
+import type { StreamOptions } from '../../client/follow/block-stream.ts';
+import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { mockOrderers } from '../client/mock-orderers.ts';
+import { TwinChain } from '../support/twin-chain.ts';
 
-/** A chain is a text with the hash of each block: one digit, which is repeated. */
-const hashOf = (chain: string, number: number): string => (chain[number] ?? '0').repeat(64);
-const headerOf = (chain: string, number: number) => ({
-  number: `${number}`,
-  hash: hashOf(chain, number),
-  previousHash: hashOf(chain, number - 1),
-});
+const chains = new Map([['a', new TwinChain()]]);
+
+/** A chain is named by a text with one character for each block. Those that begin alike share these blocks. */
+const chainOf = (name: string): TwinChain =>
+  chains.getOrInsertComputed(name, () => chainOf(name.slice(0, -1)).fork().extend());
+
+const hashOf = (name: string, number: number): string =>
+  toHex(headerHash(nodeCrypto.sha256, parseBlockHeader(chainOf(name).blocks[number]!)!));
 
 /** Each orderer sends its blocks and a heartbeat, and then asks the client to continue elsewhere. */
-function clientOf(chains: readonly string[]): Client {
-  return new Client({
-    orderers: chains.map((_, index) => `http://127.0.0.1/${index}`),
-    async fetch(text) {
-      const url = new URL(text);
-      const chain = chains[Number(url.pathname.split('/')[1])]!;
-      if (url.pathname.endsWith('/chain')) return Response.json({ height: `${chain.length}` });
-      if (url.pathname.endsWith('/header')) {
-        const number = Number(url.pathname.split('/').at(-2));
-        if (number < chain.length) return Response.json(headerOf(chain, number));
-        return Response.json({ status: 404, code: 'no-such-block' }, { status: 404 });
-      }
-      const events = [...chain]
-        .map((_, number) => `event: block\ndata: ${JSON.stringify(headerOf(chain, number))}\n\n`)
-        .slice(Number(url.searchParams.get('from')));
-      const body = `${events.join('')}: heartbeat\n\nevent: resume\ndata: {"reason":"restart"}\n\n`;
+async function start(t: Test, names: readonly string[]) {
+  const served = names.map((name) => chainOf(name).fork());
+  const { urls, lie } = await mockOrderers(t, served);
+  for (const [row, { blocks }] of served.entries()) {
+    lie(row + 1, /stream/, async (truth, path) => {
+      const hasBlocks = Number(/from=(\d+)/.exec(path)![1]) < blocks.length;
+      const range = `${path.replace(/&until=\d+/, '')}&until=${blocks.length - 1}`;
+      const [events] = hasBlocks ? (await (await truth(range)).text()).split('event: end') : [''];
+      const body = `${events}: heartbeat\n\nevent: resume\ndata: {"reason":"restart"}\n\n`;
       return new Response(body, { headers: { 'content-type': 'text/event-stream' } });
-    },
-  });
+    });
+  }
+  return { served, client: new Client({ orderers: urls }) };
 }
 
 /** Reads the blocks 0 to 3 of "abcd". Then the orderers have other chains. */
-async function readAfter(later: readonly string[]) {
-  const chains = later.map(() => 'abcd');
-  const blocks = clientOf(chains).blocks({ from: 0 });
+async function readAfter(t: Test, later: readonly string[]) {
+  const { served, client } = await start(
+    t,
+    later.map(() => 'abcd'),
+  );
+  const blocks = client.blocks({ from: 0 });
   for (const _ of 'abcd') await blocks.next();
-  chains.splice(0, chains.length, ...later);
+  for (const [row, name] of later.entries())
+    served[row]!.blocks.splice(0, Infinity, ...chainOf(name).blocks);
   return blocks.next().finally(() => blocks.return());
 }
 
 t.test('client: a stream ends when the chain has lost its last block', async (t) => {
   for (const restored of ['ab', 'ab12', 'ab1234']) {
-    const error = await readAfter([1, 2, 3, 4].map(() => restored)).catch((thrown) => thrown);
+    const error = await readAfter(
+      t,
+      [1, 2, 3, 4].map(() => restored),
+    ).catch((thrown) => thrown);
     t.ok(error instanceof AbandonedBlockError, restored);
     t.match(error, { block: 3, message: /restored from a backup/ });
   }
@@ -52,18 +60,18 @@ t.test('client: a stream ends when the chain has lost its last block', async (t)
 
 t.test('client: one orderer with another chain does not end a stream', async (t) => {
   for (const other of ['ab', 'ab1234'])
-    t.match(await readAfter(['abcd', other, 'abcde', 'abcde']), { value: headerOf('abcde', 4) });
+    t.equal(
+      (await readAfter(t, ['abcd', other, 'abcde', 'abcde'])).value?.hash,
+      hashOf('abcde', 4),
+    );
 });
 
 t.test('client: an application that continues with a hash learns of a restore', async (t) => {
   const from = { from: 4, until: 4, previousHash: hashOf('abcd', 3) };
-  t.match(await clientOf(['abcde']).blocks(from).next(), { value: { number: '4' } });
+  const readAt = async (name: string, range: StreamOptions = from) =>
+    (await start(t, [name])).client.blocks(range).next();
+  t.equal((await readAt('abcde')).value?.number, '4');
   for (const restored of ['ab', 'ab1234'])
-    await t.rejects(clientOf([restored]).blocks(from).next(), { name: 'AbandonedBlockError' });
-  await t.rejects(
-    clientOf(['a'])
-      .blocks({ ...from, from: 'oldest' })
-      .next(),
-    TypeError,
-  );
+    await t.rejects(readAt(restored), { name: 'AbandonedBlockError' });
+  await t.rejects(readAt('a', { ...from, from: 'oldest' }), TypeError);
 });

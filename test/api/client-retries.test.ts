@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import type { BlockJson } from '../../api/formats/json-types.ts';
 import { Client } from '../../client/client.ts';
+import { mockNetwork, silent } from '../client/mock-network.ts';
 import { FakePort, transactionIdOf, Writer } from '../support/fake-port.ts';
 import { createTestApi, startTestApi } from '../support/test-api.ts';
 import { until } from '../support/until.ts';
@@ -154,23 +155,24 @@ t.test('client: the time limit for retries is that of the caller', async (t) => 
 });
 
 t.test('client: a silent orderer costs time once', async (t) => {
-  const { url, port } = await startTestApi(t);
-  let requests = 0;
-  const silent = await startFake(t, () => void requests++);
-  const client = new Client({ orderers: [silent, url], silenceMs: 200 });
-  for (let count = 0; count < 5; count++) await client.chain();
-  t.equal(requests, 1);
+  const { main, correct, optionsOf, takeAsked } = await mockNetwork(t);
+  const create = () =>
+    new Client({ ...optionsOf([silent, correct, correct, correct]), silenceMs: 1_000 });
+  // A survey goes to all orderers, and ends without the silent one.
+  const countAtSilent = () => takeAsked(/^(?!.*claim)/).filter((id) => id === 1).length;
+  const client = create();
+  for (let count = 0; count < 5; count++) await client.header('latest');
+  t.equal(countAtSilent(), 1);
   t.equal((await client.submitData(data)).status, 'certified');
   const blocks = client.blocks({ from: 0 });
   t.equal(numberOf(await blocks.next()), '0');
   await blocks.return();
-  t.equal(requests, 1);
-  const others = new Client({ orderers: [silent, url], silenceMs: 200 });
-  const first = others.blocks({ from: 'latest' });
+  t.equal(countAtSilent(), 0);
+  const first = create().blocks({ from: 'latest' });
   t.equal(numberOf(await first.next()), '1', 'without waiting for stallMs');
   await first.return();
-  t.equal((await new Client({ orderers: [silent, url] }).submitData(data)).status, 'certified');
-  t.equal(port.main.height, 3);
+  t.equal((await create().submitData(data)).status, 'certified');
+  t.equal(main.height, 3);
 });
 
 t.test('blocks: leaves an orderer that becomes silent when another has newer blocks', async (t) => {
@@ -199,7 +201,8 @@ t.test(
         for (const text of ['a', 'b']) port.main.extend(writer.envelope(text));
         return void request.socket.destroy();
       }
-      const answer = await fetch(`${path.url}${request.url}`);
+      const headers = { accept: request.headers.accept! };
+      const answer = await fetch(`${path.url}${request.url}`, { headers });
       response.writeHead(answer.status, {
         'content-type': answer.headers.get('content-type') ?? '',
       });
@@ -237,8 +240,8 @@ t.test('client: an orderer without capacity gets the transaction later', async (
   const { url, port, app } = await startTestApi(t);
   port.main.rejectWith = 'pool-full';
   let requests = 0;
-  app.server.on('request', () => {
-    if (++requests === 12) port.main.rejectWith = undefined;
+  app.server.on('request', ({ method }) => {
+    if (method === 'POST' && ++requests === 9) port.main.rejectWith = undefined;
   });
   const client = new Client({ orderers: [url] });
   const results = Promise.all([
@@ -258,37 +261,31 @@ t.test(
     const client = new Client({
       orderers: [url],
       fetch: async (target, init) =>
-        ++requests === 1 ? Response.json(timedOut, { status: 408 }) : fetch(target, init),
+        init.body && ++requests === 1
+          ? Response.json(timedOut, { status: 408 })
+          : fetch(target, init),
     });
     t.match(await client.submit(writer.envelope('a')), { status: 'certified' });
   },
 );
 
 t.test('submitList: submits again what was refused for lack of capacity', async (t) => {
+  const { clientOf, refusing } = await mockNetwork(t);
   const list = ['a', 'b', 'c'].map((text) => writer.envelope(text));
   const [a, b, c] = list.map(transactionIdOf);
-  let requests = 0;
-  const url = await startFake(t, (request, response) => {
-    request.resume().on('end', () => {
-      const full = { status: 503, problem: { code: 'pool-full', detail: 'Full.' } };
-      const items =
-        requests++ === 0
-          ? [
-              { index: 0, status: 200, id: a },
-              { index: 1, ...full },
-              { index: 2, ...full },
-            ]
-          : [
-              { index: 0, status: 200, id: b },
-              { index: 1, status: 200, id: c },
-            ];
-      response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(items));
-    });
-  });
-  t.same(await new Client({ orderers: [url] }).submitList(list), [
-    { index: 0, status: 200, id: a },
-    { index: 1, status: 200, id: b },
-    { index: 2, status: 200, id: c },
+  const sent: string[][] = [];
+  const full = { status: 503, code: 'pool-full' };
+  const orderer = refusing((envelopes) =>
+    sent.push(envelopes.map(transactionIdOf)) === 1 ? [undefined, full, full] : [],
+  );
+  t.strictSame(await clientOf([orderer]).submitList(list), [
+    { index: 0, status: 200, id: a, duplicate: false, block: { number: '1', index: 0 } },
+    { index: 1, status: 200, id: b, duplicate: false, block: { number: '2', index: 0 } },
+    { index: 2, status: 200, id: c, duplicate: false, block: { number: '2', index: 1 } },
+  ]);
+  t.strictSame(sent, [
+    [a, b, c],
+    [b, c],
   ]);
 });
 
@@ -342,9 +339,10 @@ t.test('client: an orderer restarts behind a proxy', async (t) => {
     if (failures++ < 3) {
       return void response.writeHead(502, { 'content-type': 'text/html' }).end('<html>');
     }
-    const answer = await fetch(`${url}${request.url}`);
-    response.writeHead(answer.status, { 'content-type': 'application/json' });
-    response.end(await answer.text());
+    const headers = { accept: request.headers.accept! };
+    const answer = await fetch(`${url}${request.url}`, { headers });
+    response.writeHead(answer.status, { 'content-type': answer.headers.get('content-type')! });
+    response.end(await answer.bytes());
   });
   t.equal((await new Client({ orderers: [proxy] }).chain()).height, '1');
 });

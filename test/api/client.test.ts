@@ -1,19 +1,21 @@
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { Client } from '../../client/client.ts';
 import { createEnvelope } from '../../client/sign/create-envelope.ts';
 import { RemoteChain } from '../../client/transport/remote-chain.ts';
-import { ProblemError } from '../../client/transport/request.ts';
+import { hasUnknownOutcome, ProblemError } from '../../client/transport/request.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readHeaders } from '../../orderer/reconfiguration/anchor-search.ts';
+import * as mocks from '../client/mock-network.ts';
 import { FakePort, transactionIdOf, Writer } from '../support/fake-port.ts';
+import { serveBlocks } from '../support/served-blocks.ts';
 import { createTestApi, startTestApi } from '../support/test-api.ts';
 import { until } from '../support/until.ts';
 
+const { mockNetwork, trustOf } = mocks;
 const writer = new Writer();
-type Test = { teardown(callback: () => unknown): void };
 
 /** Starts an HTTP server with the given handler, and counts its requests. */
 async function startFakeOrderer(
@@ -37,6 +39,9 @@ async function startFakeOrderer(
 }
 
 const silent: RequestListener = () => {};
+/** A survey that has too few answers would wait long for this orderer. */
+const silentWithoutClaim: RequestListener = (request) =>
+  void (request.url?.includes('/claim') && request.socket.destroy());
 const invalidResponse: RequestListener = (_, response) =>
   void response.setHeader('content-type', 'text/html').end('<html>');
 const rejecting: RequestListener = (_, response) => {
@@ -51,17 +56,17 @@ const failingToSubmit =
 /** A port without a listener. */
 const unreachableUrl = 'http://127.0.0.1:2';
 
-t.test('client: one correct orderer is enough', async (t) => {
+t.test('client: one correct orderer is enough for what a certificate proves', async (t) => {
   const { url, port } = await startTestApi(t);
   const faultyOrderers = await Promise.all(
-    [silent, invalidResponse, rejecting].map((handler) => startFakeOrderer(t, handler)),
+    [silentWithoutClaim, invalidResponse, rejecting].map((handler) => startFakeOrderer(t, handler)),
   );
   const orderers = [
     unreachableUrl,
     ...faultyOrderers.map((faultyOrderer) => faultyOrderer.url),
     url,
   ];
-  const client = new Client({ orderers, silenceMs: 20 });
+  const client = new Client({ orderers, silenceMs: 20, trust: trustOf(port) });
   const envelope = writer.envelope('hello');
   const { id, status } = await client.submit(envelope);
   t.same([id, status], [transactionIdOf(envelope), 'certified']);
@@ -71,39 +76,40 @@ t.test('client: one correct orderer is enough', async (t) => {
     { duplicate: true },
     { duplicate: true },
   ]);
-  t.equal((await client.block('latest')).number, '1');
-  t.equal((await client.chain()).height, '2');
   t.equal((await client.cluster()).n, 4);
   t.equal(port.main.height, 2);
+  for (const faulty of orderers.slice(0, -1)) {
+    const withTwo = new Client({ orderers: [faulty, url, `${url}/./`], silenceMs: 20 });
+    t.equal((await withTwo.block('latest')).number, '1', 'the end needs two of three');
+    t.equal((await withTwo.chain()).height, '2');
+  }
 });
 
 t.test(
   'client: throws the rejection when more orderers reject than may be Byzantine',
   async (t) => {
+    const { clientOf, at, takeAsked } = await mockNetwork(t);
+    const answers = [mocks.silent, mocks.rejecting(403, 'not-a-writer')];
     for (const counts of [[1], [1, 1], [1, 1, 0], [1, 1, 0, 0], [1, 1, 1, 0, 0]]) {
-      const orderers = await Promise.all(
-        counts.map((count) => startFakeOrderer(t, count > 0 ? rejecting : silent)),
-      );
-      const client = new Client({ orderers: orderers.map(({ url }) => url) });
+      const client = clientOf(counts.map((count) => at(/^POST/, answers[count]!)));
       const rejection = await client.submit(writer.envelope('hello')).catch((error) => error);
       t.ok(rejection instanceof ProblemError);
       t.equal(rejection.code, 'not-a-writer');
-      t.same(
-        orderers.map(({ requestCount }) => requestCount),
-        counts,
+      t.strictSame(
+        takeAsked(/^POST/),
+        counts.flatMap((count, row) => (count > 0 ? row + 1 : [])),
       );
     }
   },
 );
 
 t.test('client: tries all orderers before it reports not found', async (t) => {
-  const [behind, ahead] = [await startTestApi(t), await startTestApi(t)];
-  const { url } = await startFakeOrderer(t, silent);
-  const { id } = await new Client({ orderers: [ahead.url] }).submit(writer.envelope('hello'));
-  t.equal((await new Client({ orderers: [behind.url, ahead.url] }).receipt(id)).id, id);
-  const none = new Client({ orderers: [behind.url, url], silenceMs: 20 });
+  const { clientOf, at, correct } = await mockNetwork(t);
+  const behind = at(/transactions/, mocks.rejecting(404, 'no-such-transaction'));
+  const { id } = await clientOf([correct]).submit(writer.envelope('hello'));
+  t.equal((await clientOf([behind, correct]).receipt(id)).id, id);
   await t.rejects(
-    none.receipt(id),
+    clientOf([behind, mocks.silent], { silenceMs: 20 }).receipt(id),
     { code: 'no-such-transaction' },
     'without waiting for an orderer that does not respond',
   );
@@ -154,9 +160,9 @@ t.test('submitData: tries the next orderer only if the data was not accepted', a
     response.end(JSON.stringify({ status: 503, code: 'pool-full', detail: 'Later.' }));
   });
   const data = new TextEncoder().encode('hello');
-  const { status } = await new Client({ orderers: [unreachableUrl, busy.url, url] }).submitData(
-    data,
-  );
+  const trust = trustOf(port);
+  const submitAt = (...orderers: string[]) => new Client({ orderers, trust }).submitData(data);
+  const { status } = await submitAt(unreachableUrl, busy.url, url);
   t.equal(status, 'certified');
   const late = await startFakeOrderer(
     t,
@@ -165,12 +171,13 @@ t.test('submitData: tries the next orderer only if the data was not accepted', a
       response.end(JSON.stringify({ status: 503, code: 'catching-up', detail: 'It is there.' }));
     }),
   );
-  await t.rejects(new Client({ orderers: [late.url, url] }).submitData(data));
+  t.equal(await submitAt(late.url, url).catch(hasUnknownOutcome), true);
   const silentOrderer = await startFakeOrderer(t, failingToSubmit(silent));
   // The request before the submission is answered without the network. If it took longer than the
   // silence, the client would rightly send the data to the next orderer.
   const waiting = new Client({
     orderers: [silentOrderer.url, url],
+    trust,
     silenceMs: 20,
     fetch: async (target, init) =>
       String(target).endsWith('/chain') ? Response.json({}) : fetch(target, init),
@@ -180,20 +187,21 @@ t.test('submitData: tries the next orderer only if the data was not accepted', a
     t,
     failingToSubmit((request) => void request.socket.destroy()),
   );
-  await t.rejects(new Client({ orderers: [disconnecting.url, url] }).submitData(data));
+  t.equal(await submitAt(disconnecting.url, url).catch(hasUnknownOutcome), true);
   t.equal(port.main.height, 2, 'it is in the chain once');
 });
 
 t.test('submitData: tries the next orderer if one is unreachable', async (t) => {
-  const { url } = await startTestApi(t);
-  const client = new Client({ orderers: ['http://127.0.0.1:2', url] });
+  const { url, port } = await startTestApi(t);
+  const client = new Client({ orderers: [unreachableUrl, url], trust: trustOf(port) });
   t.equal((await client.submitData(new TextEncoder().encode('hello'))).status, 'certified');
 });
 
 t.test('submit: tries the next orderer if one shuts down while it waits', async (t) => {
   const first = await startTestApi(t, { sealing: 'by hand' });
   const second = await startTestApi(t);
-  const client = new Client({ orderers: [first.url, second.url], silenceMs: 60_000 });
+  const orderers = [first.url, second.url];
+  const client = new Client({ orderers, silenceMs: 60_000, trust: trustOf(second.port) });
   const result = client.submit(writer.envelope('hello'));
   await until(() => first.port.main.waitingSubmissions === 1);
   await first.app.close();
@@ -205,7 +213,7 @@ t.test('submitList: tries the next orderer if one rejects every item', async (t)
   first.port.main.rejectWith = 'not-a-consenter';
   const second = await startTestApi(t);
   const list = [writer.envelope('a'), new Uint8Array(9)];
-  const client = new Client({ orderers: [first.url, second.url] });
+  const client = new Client({ orderers: [first.url, second.url], trust: trustOf(second.port) });
   t.match(await client.submitList(list), [{ status: 200 }, { problem: { code: 'bad-envelope' } }]);
   const onlyRejecting = new Client({ orderers: [first.url] });
   t.match(
@@ -242,7 +250,8 @@ t.test('blocks: continues at another orderer when a stream ends or stalls', asyn
     t,
     (_, response) => void response.writeHead(200).flushHeaders(),
   );
-  const client = new Client({ orderers: [first.url, unreachableUrl, stalled.url, second.url] });
+  const orderers = [first.url, unreachableUrl, stalled.url, second.url];
+  const client = new Client({ orderers, trust: trustOf(port) });
   const numbers: string[] = [];
   for await (const { number } of client.blocks({ from: 'oldest', until: 4, stallMs: 2500 })) {
     numbers.push(number);
@@ -273,20 +282,21 @@ t.test('blocks: tries the next orderer if one has no new blocks', async (t) => {
   const behind = await startTestApi(t, {}, { heartbeatIntervalMs: 20 });
   const { url, port } = await startTestApi(t);
   port.main.extend(writer.envelope('a'));
+  serveBlocks(behind.port.main, port.main.storedBlocks.slice(0, 1));
   const blocks = new Client({ orderers: [behind.url, url] }).blocks({ from: 1 });
   t.match(await blocks.next(), { value: { number: '1' } });
   await blocks.return();
 });
 
 t.test('blocks: switches to another orderer when a stream skips a block', async (t) => {
-  const { url, port } = await startTestApi(t);
-  for (const data of ['a', 'b']) port.main.extend(writer.envelope(data));
-  const block = (number: number): string => `event: block\ndata: {"number":"${number}"}\n\n`;
-  const byzantine = await startFakeOrderer(
-    t,
-    (_, response) => void response.end(`${block(0)}${block(2)}`),
-  );
-  const client = new Client({ orderers: [byzantine.url, url] });
+  const { clientOf, at, correct, main } = await mockNetwork(t);
+  for (const data of ['a', 'b']) main.extend(writer.envelope(data));
+  const skipping = at(/stream/, async (url, init) => {
+    const events = (await (await correct(url, init)).text()).split(/(?<=\n\n)/);
+    const body = events.filter((event) => !event.includes('"number":"1"')).join('');
+    return new Response(body, { headers: { 'content-type': 'text/event-stream' } });
+  });
+  const client = clientOf([skipping, correct]);
   const numbers: string[] = [];
   for await (const { number } of client.blocks({ from: 0, until: 2 })) numbers.push(number);
   t.same(numbers, ['0', '1', '2']);
@@ -390,6 +400,7 @@ t.test('client: data with a key is repeated at the orderer whose response was lo
   let postCount = 0;
   const client = new Client({
     orderers: orderers.map(({ url }) => url),
+    trust: trustOf(orderers[0]!.port),
     async fetch(url, init) {
       const response = await fetch(url, init as RequestInit);
       if (init.method === 'POST' && postCount++ === 0) throw new TypeError('connection lost');
@@ -397,8 +408,10 @@ t.test('client: data with a key is repeated at the orderer whose response was lo
     },
   });
   t.match(await client.submitData(Buffer.from('a'), { idempotencyKey: '"k\\' }), {
-    duplicate: true,
+    status: 'certified',
+    duplicate: false,
   });
+  t.equal(postCount, 2);
   t.strictSame(
     orderers.map(({ port }) => port.main.height),
     [2, 1],

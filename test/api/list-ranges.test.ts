@@ -1,6 +1,7 @@
 /** Lists that end at a block or a time, and lists that run from the newest block. */
 import t from 'tap';
 import { Client } from '../../client/client.ts';
+import type { Fetch } from '../../client/transport/fetch.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { Writer } from '../support/fake-port.ts';
 import { createTestApi, startTestApi, type TestApi } from '../support/test-api.ts';
@@ -121,8 +122,7 @@ t.test('client: lists transactions from the newest, and up to a time', async (t)
   const read = async (query: Parameters<Client['transactions']>[0]): Promise<string> => {
     const client = new Client({
       orderers: [url],
-      fetch: (text, { signal }) =>
-        fetch(text.replace('limit=1000', 'limit=2'), { signal: signal ?? null }),
+      fetch: (text, init) => fetch(text.replace('limit=1000', 'limit=2'), init as RequestInit),
     });
     let text = '';
     for await (const { data } of client.transactions({ ...query, type: 'MESSAGE', decode: 'text' }))
@@ -132,8 +132,20 @@ t.test('client: lists transactions from the newest, and up to a time', async (t)
   t.equal(await read({ order: 'desc' }), 'gfedcba');
   t.equal(await read({ order: 'desc', from: 3, until: 2 }), 'fed');
   t.equal(await read({ order: 'asc', until: new Date(at(3)) }), 'abcdef');
-  const link = '</v1/transactions?from=3>; rel="next"';
-  const circling = async () => Response.json([], { headers: { link } });
+  t.equal(await read({ order: 'desc', creator: 'Clients' }), 'gfedcba');
+  let searchCount = 0;
+  const circling: Fetch = async (text, init) => {
+    const from = /transactions\?from=(\d+)/.exec(text)?.[1];
+    if (from === undefined) return fetch(text, init as RequestInit);
+    searchCount++;
+    return Response.json([], { headers: { link: `</v1/transactions?from=${from}>; rel="next"` } });
+  };
   const client = new Client({ orderers: [url], retryMs: 0, fetch: circling });
-  await t.rejects(client.transactions({ order: 'desc' }).next(), /next page/);
+  const query = { order: 'desc', creator: 'Clients', type: 'MESSAGE', decode: 'text' } as const;
+  const listed = await Array.fromAsync(client.transactions(query), ({ data }) => data);
+  t.strictSame(
+    [listed.join(''), searchCount],
+    ['gfedcba', 1],
+    'a link in a circle is not followed',
+  );
 });

@@ -3,6 +3,7 @@ import t from 'tap';
 import { Client } from '../../client/client.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { mockNetwork } from '../client/mock-network.ts';
 import { Writer } from '../support/fake-port.ts';
 import { createTestApi, startTestApi } from '../support/test-api.ts';
 import { until } from '../support/until.ts';
@@ -118,13 +119,17 @@ t.test('client: reads headers, blocks by time, and all pages of a creator', asyn
 });
 
 t.test('client: does not follow a link that leads in a circle', async (t) => {
-  const link = '<http://elsewhere.invalid/?from=1&index=0>; rel="next"';
-  const urls: string[] = [];
-  const fetch = async (url: string) => {
-    urls.push(new URL(url).host);
-    return new Response('[]', { headers: { link, 'content-type': 'application/json' } });
-  };
-  const client = new Client({ orderers: ['http://127.0.0.1:1'], fetch, retryMs: 0 });
-  await t.rejects(client.transactions().next(), { errors: [{ message: /next page/ }] });
-  t.strictSame(urls, ['127.0.0.1:1', '127.0.0.1:1']);
+  const { clientOf, main, requests, ...network } = await mockNetwork(t);
+  for (const writer of [ann, bob]) main.extend(writer.envelope('a'));
+  const link = '<http://elsewhere.invalid/?from=0&index=0>; rel="next"';
+  const client = clientOf([
+    network.at(/transactions\?/, () => Response.json([], { headers: { link } })),
+  ]);
+  const found = await Array.fromAsync(client.transactions({ creator: bobsFingerprint }));
+  t.strictSame(
+    found.map(({ block }) => block?.number),
+    ['2'],
+  );
+  t.strictSame(new Set(requests.map(({ id }) => id)), new Set([1]));
+  t.equal(requests.filter(({ line }) => line.includes('transactions?')).length, 1);
 });

@@ -178,7 +178,6 @@ t.test(
     const forged = (await client.checkpoint()).replace('\n301\n', '\n300\n');
     t.match(await client.verifySince(forged), { isReplaced: false, reason: 'forged' });
     t.match(await client.verifySince('monday\n'), { isReplaced: false, why: /has no signatures/ });
-    await t.rejects(new Client({ orderers: [liar!] }).policy(), /needs the option trust/);
   },
 );
 
@@ -224,7 +223,7 @@ t.test('client: a proof needs only one of two orderers, and the present policy',
   await t.resolves(client.proof(id));
   chain.reconfigure(7, { proofs: true });
   const { urls } = await serveLog(t, chain);
-  urlOf = (path) => `${path.endsWith('/proof') ? old.urls[0] : urls[0]}${path}`;
+  urlOf = (path) => `${/\/proof(s\?|$)/.test(path) ? old.urls[0] : urls[0]}${path}`;
   const now = performance.now.bind(performance);
   t.intercept(performance, 'now', { value: () => now() + 20_000 });
   await t.rejects(client.proof(id), { message: /other orderers/ });

@@ -72,7 +72,7 @@ t.test('transaction stream: a new client continues after each position', async (
   t.match(await read(client, { type: 'CONFIG' }), [{ block: 0 }, { block: 2 }, { block: 5 }]);
   for (const position of ['', '4', '4:0@ab'])
     await t.rejects(read(client, { position }), { name: 'TypeError', message: /`position`/ });
-  await t.rejects(read(new Client({ orderers })), { name: 'TypeError', message: /`trust`/ });
+  t.strictSame(await read(new Client({ orderers })), transactions, 'also without `trust`');
 });
 
 t.test('transaction stream: verifies a pruned chain from its config blocks', async (t) => {
@@ -83,15 +83,25 @@ t.test('transaction stream: verifies a pruned chain from its config blocks', asy
   await t.rejects(read(client, { position: transactions[6]!.position }), /pruned/);
 });
 
-t.test('streams: with `trust`, blocks and headers are the same as without', async (t) => {
+t.test('streams: blocks and headers are those that a correct orderer sends', async (t) => {
   const orderers = [await serve(t)];
-  const [plain, verifying] = [new Client({ orderers }), new Client({ orderers, trust })];
+  const verifying = new Client({ orderers, trust });
+  const readEvents = async (path: string) => {
+    const text = await (await fetch(`${orderers[0]}/v1/${path}&until=7`)).text();
+    return (text.match(/(?<=^data: ).*"hash".*/gm) ?? []).map((data) => JSON.parse(data));
+  };
   for (const from of [0, 2, 3, 5, 'latest'] as const) {
     const range = { from, until: 7 };
-    t.strictSame(await collect(verifying.headers(range)), await collect(plain.headers(range)));
+    t.strictSame(
+      await collect(verifying.headers(range)),
+      await readEvents(`headers/stream?from=${from}`),
+    );
     for (const transactions of ['none', 'ids', 'full'] as const) {
       const options = { ...range, transactions };
-      t.strictSame(await collect(verifying.blocks(options)), await collect(plain.blocks(options)));
+      t.strictSame(
+        await collect(verifying.blocks(options)),
+        await readEvents(`blocks/stream?from=${from}&transactions=${transactions}`),
+      );
     }
   }
 });

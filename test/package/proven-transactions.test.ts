@@ -1,6 +1,7 @@
 /** Submitting and finding by key, asynchronous signers, and exact numbers. The fake orderer proves by receipts. */
 import { generateKeyPairSync, sign, type webcrypto } from 'node:crypto';
 import t, { type Test } from 'tap';
+import type { ListedTransactionJson } from '../../api/formats/json-types.ts';
 import { parseExactJson } from '../../client/read/exact-json.ts';
 import { encodeEnvelope, parseEnvelope } from '../../ledger/envelope.ts';
 import {
@@ -55,7 +56,8 @@ t.test('submitAndProve: a key is ordered once, and is found by the public key', 
   await t.rejects(client.findByKey({ ...order, signer: new Writer().signer }), {
     code: 'no-such-transaction',
   });
-  await t.rejects(new Client({ orderers: [url] }).submitAndProve(order), /needs the option trust/);
+  const withoutTrust = new Client({ orderers: [url] });
+  t.strictSame(await withoutTrust.submitAndProve(order), { ...first, duplicate: true });
 });
 
 t.test('submitAndProve: a repeat waits for the transaction of an interrupted call', async (t) => {
@@ -201,7 +203,11 @@ t.test('decode: the client finds out itself whether data has the form', async (t
         items.push({ data, dataError });
       return items;
     };
-    const truth = await list(new Client({ orderers: [url] }));
+    const served = await fetch(`${url}/v1/transactions?from=1&decode=${decode}`);
+    const truth = ((await served.json()) as ListedTransactionJson[]).map(({ data, dataError }) => ({
+      data,
+      dataError,
+    }));
     t.equal(truth.length, envelopes.length);
     for (const lie of [{ dataError: 'Call us.' }, { data: 1, dataError: undefined }])
       t.strictSame(await list(lying(lie)), truth);

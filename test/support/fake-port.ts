@@ -56,8 +56,13 @@ const startMs = Date.UTC(2026, 0, 5, 10);
 
 /** A client with a key. */
 export class Writer {
-  readonly signer = generateSigner('ed25519').signer;
-  readonly creator = serializedIdentity('Clients', this.signer.publicKeyPem);
+  readonly signer: Signer;
+  readonly creator: Uint8Array;
+
+  constructor(signer = generateSigner('ed25519').signer, msp = 'Clients') {
+    this.signer = signer;
+    this.creator = serializedIdentity(msp, signer.publicKeyPem);
+  }
 
   /** A valid envelope. `changes` can make it invalid. */
   envelope(data: string | Uint8Array, changes: Partial<Headers> = {}): Uint8Array {
@@ -86,6 +91,8 @@ export type FakeOptions = {
   readonly verifiesSignatures?: boolean;
   readonly envelopeBytesMax?: number;
   readonly waitersMax?: number;
+  /** The setting of block 0. The test supplies the `transparencyLog`. Data is then signed by a consenter, as clients require for a key. */
+  readonly proofs?: boolean;
 };
 
 const statusRanks: Record<TransactionStage, number> = { admitted: 0, decided: 1, certified: 2 };
@@ -154,8 +161,13 @@ export class FakeChannel implements ChannelPort {
   /** What `statistics` returns. */
   samples: Sample[] = [];
   readonly #options: FakeOptions;
-  readonly #consenters = Array.from({ length: n }, () => generateSigner('ed25519').signer);
+  /** The keys of the consenters. */
+  readonly signers = Array.from({ length: n }, () => generateSigner('ed25519').signer);
+  /** It grows with the chain. */
+  readonly storedBlocks: Uint8Array[] = [];
   readonly #ordererWriter = new Writer();
+  /** It signs data for clients. */
+  readonly #clientsWriter: Writer;
   readonly #blocks: { readonly bytes: Uint8Array; readonly hash: string }[] = [];
   readonly #envelopes = new Map<string, Uint8Array>();
   readonly #places = new Map<string, Place>();
@@ -164,8 +176,11 @@ export class FakeChannel implements ChannelPort {
 
   constructor(options: FakeOptions) {
     this.#options = options;
+    this.#clientsWriter = options.proofs
+      ? new Writer(this.signers[0], 'Orderers')
+      : this.#ordererWriter;
     this.envelopeBytesMax = options.envelopeBytesMax ?? 1 << 20;
-    const consenters = this.#consenters.map(({ publicKeyPem }, index) => ({
+    const consenters = this.signers.map(({ publicKeyPem }, index) => ({
       id: index + 1,
       host: '127.0.0.1',
       // `fetch` refuses these ports, so a command that asks the members opens no connection.
@@ -177,6 +192,7 @@ export class FakeChannel implements ChannelPort {
       channel,
       consenters,
       writers: options.writers ?? 'anyone',
+      ...(options.proofs && { settings: { proofs: true } }),
       administrators: [this.#ordererWriter.creator],
       timestampMs: startMs,
       nonce: randomBytes(24),
@@ -273,7 +289,7 @@ export class FakeChannel implements ChannelPort {
     this.decide();
     const data = this.#pending.map((id) => this.#envelopes.get(id) as Uint8Array);
     this.#pending = [];
-    const signers = this.#consenters.map((signer, index) => ({ id: index + 1, signer }));
+    const signers = this.signers.map((signer, index) => ({ id: index + 1, signer }));
     const agreed = { sequence: 2 * this.height, timeMs: startMs + 1000 * this.height };
     const { bytes } = this.#blocks.at(-1)!;
     this.#append(
@@ -284,6 +300,7 @@ export class FakeChannel implements ChannelPort {
   #append(bytes: Uint8Array): void {
     const header = parseBlock(bytes)?.header;
     if (header === undefined) throw new Error('the fake chain made a block that cannot be parsed');
+    this.storedBlocks.push(bytes);
     this.#blocks.push({ bytes, hash: toHex(headerHash(nodeCrypto.sha256, header)) });
     for (const callback of this.heightCallbacks) callback(this.height);
     for (const checkReached of this.#waiters) checkReached();
@@ -298,11 +315,11 @@ export class FakeChannel implements ChannelPort {
   signForClient(data: Uint8Array, nonce?: Uint8Array): Uint8Array | undefined {
     if (this.#options.signsForClients === false) return undefined;
     const timestampMs = startMs + this.signedCount++;
-    return this.#ordererWriter.envelope(data, { timestampMs, ...(nonce && { nonce }) });
+    return this.#clientsWriter.envelope(data, { timestampMs, ...(nonce && { nonce }) });
   }
 
   async findSignedForClient(nonce: Uint8Array): Promise<SignedForClient | undefined> {
-    const id = toHex(nodeCrypto.sha256(nonce, this.#ordererWriter.creator));
+    const id = toHex(nodeCrypto.sha256(nonce, this.#clientsWriter.creator));
     const [envelope, place] = [this.#envelopes.get(id), this.#places.get(id)];
     if (place !== undefined) return { kind: 'ordered', id, place };
     return envelope && { kind: 'pending', id, envelope };
@@ -378,20 +395,15 @@ export class FakeChannel implements ChannelPort {
   /** Signs the claims. A test that serves other blocks sets it. */
   consenter: { readonly id: number; readonly signer: Signer } | undefined = {
     id: 1,
-    signer: this.#consenters[0]!,
+    signer: this.signers[0]!,
   };
 
-  async claim(nonce: string): Promise<Claim> {
+  async claim(nonce: string, consenter = this.consenter): Promise<Claim> {
     const { height, oldest } = this;
     const [newest] = await this.blocks(height - 1, 1, 1);
     const tip = headerHash(nodeCrypto.sha256, parseBlock(newest!)!.header);
     const configs = (await this.configBlocks(-1)).map((bytes) => channelConfig(nodeCrypto, bytes));
-    return createClaim(
-      nodeCrypto,
-      nonce,
-      { height, tip, oldest, configs, address: '' },
-      this.consenter,
-    );
+    return createClaim(nodeCrypto, nonce, { height, tip, oldest, configs, address: '' }, consenter);
   }
 
   async configBlocks(after: number): Promise<Uint8Array[]> {
@@ -416,7 +428,7 @@ export class FakeChannel implements ChannelPort {
   }
 
   async cluster(): Promise<ClusterJson> {
-    const members = this.#consenters.map(({ publicKeyPem: publicKey }, index) => ({
+    const members = this.signers.map(({ publicKeyPem: publicKey }, index) => ({
       id: index + 1,
       mspId: 'Orderers',
       endpoint: '',
