@@ -14,14 +14,19 @@ import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { verbatim } from '../networks/command-line.ts';
 import { kill, startNetwork } from '../networks/network.ts';
 import { buildEarlierVersion } from '../networks/other-versions.ts';
+import { decideData, fetchChain } from '../networks/plain-requests.ts';
 
 async function startInModel(t: Test, faultModel: FaultModelName, settings = {}) {
   const network = await startNetwork(t, { faultModel, ...settings });
   const folderOf = (id: number): string => ordererHome(network.home, id);
-  const clientAt = (id: number, channel?: string) =>
-    new Client({ orderers: [channelUrl(apiUrl(network, id), channel)] });
-  const submit = (wait: 'decided' | 'certified' = 'certified', channel?: string) =>
-    clientAt(1, channel).submitData(Buffer.from(`${Math.random()}`), { wait });
+  const urlOf = (id: number, channel?: string) => channelUrl(apiUrl(network, id), channel);
+  const clientAt = (id: number, channel?: string) => new Client({ orderers: [urlOf(id, channel)] });
+  const submit = (wait: 'decided' | 'certified' = 'certified', channel?: string) => {
+    const data = Buffer.from(`${Math.random()}`);
+    return wait === 'decided'
+      ? decideData(urlOf(1, channel), data)
+      : clientAt(1, channel).submitData(data);
+  };
   return {
     network,
     folderOf,
@@ -104,10 +109,7 @@ t.test('network restart: keeps the answers of each channel, after a dry run', as
 });
 
 t.test('network restart: names what it cannot keep, and goes on only when told to', async (t) => {
-  const { network, folderOf, submit, clientAt, killAll, run, expectKept } = await startInModel(
-    t,
-    'crash',
-  );
+  const { network, folderOf, submit, killAll, run, expectKept } = await startInModel(t, 'crash');
   const answer = await submit('decided');
   await killAll();
   for (const id of [2, 3]) rmSync(folderOf(id), { recursive: true });
@@ -118,7 +120,7 @@ t.test('network restart: names what it cannot keep, and goes on only when told t
   t.equal(code, 6);
   t.match(stderr, new RegExp(`block 1, hash \\w{64}\n +transaction ${answer.id}`));
   t.match(stderr, /2 consenters.* 1 .*--accept-loss 1\b/s);
-  t.match(await clientAt(1).chain(), { height: '1' });
+  t.match(await fetchChain(apiUrl(network, 1)), { height: '1' });
   t.notOk(existsSync(ordererHome(network.home, 2)));
   t.match(await run('network restart --replace 2 3 --accept-loss 1'), { code: 0 });
   await expectKept([]);

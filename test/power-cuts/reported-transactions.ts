@@ -7,6 +7,7 @@ import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { apiUrl, clientMsp, genesisFile, keyFile, type Network } from '../../cli/network/home.ts';
 import { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { decideList } from '../networks/plain-requests.ts';
 
 export type ReportedTransaction = {
   readonly id: string;
@@ -55,7 +56,9 @@ export class TransactionLoad {
     while (!this.#isStopped) {
       const list = Array.from({ length: envelopesPerList }, () => sign(Buffer.from('power cut')));
       // Without a response, nothing was reported.
-      for (const { id, block } of await client.submitList(list, { wait }).catch(() => [])) {
+      const submitted =
+        wait === 'decided' ? decideList(orderers[0]!, list) : client.submitList(list);
+      for (const { id, block } of await submitted.catch(() => [])) {
         if (id && block) this.reported.push({ id, block: block.number, index: block.index });
       }
       await sleep(paceMs);
