@@ -165,3 +165,32 @@ t.test('client: an orderer gets only the credentials of its URL', async (t) => {
   t.strictSame(Object.fromEntries(sent), { 800: 'Bearer a', 8001: undefined, 8002: 'Bearer c' });
   t.throws(() => new Client({ orderers: orderers.slice(1), credentials }), /not one of orderers/);
 });
+
+t.test(
+  "client: a key token is sent as text only through the application's own fetch",
+  async (t) => {
+    const { url, app, state } = await startGuardedApi(t, {}, { getKeys });
+    const token = keyTokenPrefix + randomBytes(32).toString('base64url');
+    const commonName = keyNamePrefix + identityOfToken(token)!.id;
+    state.policy = policyOf({
+      shop: { roles: ['writer'], tokenSha256: hashToken(token), commonName },
+    });
+    const seen = new Set<string | undefined>();
+    app.server.on('request', ({ headers }) => seen.add(headers.authorization));
+    const own: Fetch = (target, init) => fetch(target, init as RequestInit);
+    for (const [options, header] of [
+      [{ token }, undefined],
+      [{ token, fetch: createFetch({}) }, undefined],
+      [{ fetch: createFetch({ token }) }, undefined],
+      [{ credentials: { [url]: { token } } }, undefined],
+      [{ token, fetch: own }, `Bearer ${token}`],
+    ] as const) {
+      t.equal(
+        (await new Client({ orderers: [url], ...options }).submitData('a')).status,
+        'certified',
+      );
+      t.strictSame([...seen], [header]);
+      seen.clear();
+    }
+  },
+);

@@ -76,8 +76,12 @@ t.test('pass: the sidecar finds an orderer at the address of a renewed pass', as
 t.test('pass: library, commands and sidecar work while their own member is down', async (t) => {
   await beta.kill();
   const signer = signerFromPem(readFileSync(key, 'utf8'));
-  const order = { signer, msp: 'beta', idempotencyKey: 'order-17', data: 'paid' };
-  const { id } = await new Client(readPass(readFileSync(file))).submitAndProve(order);
+  const order = { signer, idempotencyKey: 'order-17', data: 'paid' };
+  const client = new Client(readPass(readFileSync(file)));
+  const { id, creator } = await client.submitAndProve(order);
+  t.equal(creator.msp, 'beta', 'the pass supplies the MSP id');
+  for (const query of [order, { ...order, msp: 'beta' }])
+    t.equal((await client.findByKey(query)).id, id);
   t.match(await verbatim(['get', 'tx', id], environment), { code: 0, stdout: id, stderr: /^$/ });
   const writer = ['--key', key, '--msp', 'beta'];
   t.match(await verbatim(['submit', ...writer], environment, 'hello'), {
