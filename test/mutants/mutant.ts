@@ -14,7 +14,7 @@ type Edit = {
 };
 
 export type Mutant = Edit & {
-  /** Permanent ID. Numbers are never reused, and those up to 1116 are taken. */
+  /** Permanent ID. Numbers are never reused, and those up to 1120 are taken. */
   readonly id: `M${number}`;
   /** What the changed code does, such as "counts q−1 PREPAREs as a quorum". */
   readonly bug: string;
