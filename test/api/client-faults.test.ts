@@ -103,7 +103,9 @@ t.test('submitData: passes over an orderer that has not accepted the data', asyn
     rejectingData,
     ...absent.map((each) => at(probes, each, at(posts, down))),
   ]) {
-    const client = clientOf([faulty, at(probes, json({}))], { silenceMs: 30 });
+    // With three, the 404 of one orderer does not limit the time of the others.
+    const present = at(probes, json({}));
+    const client = clientOf([faulty, present, present], { silenceMs: 30 });
     t.equal((await client.submitData(data)).status, 'certified');
   }
   t.equal(main.height, 5);
@@ -159,7 +161,7 @@ for (const [name, faulty] of Object.entries({
   t.test(`blocks: leaves a stream that ${name}`, async (t) => {
     const { clientOf, at, correct, main } = await withFiveBlocks(t);
     const read = (range: object) => {
-      const client = clientOf([at(/stream/, faulty), correct], { silenceMs: 500 });
+      const client = clientOf([at(/stream/, faulty), correct, correct], { silenceMs: 500 });
       return firstNumberOf(client.blocks({ ...range, stallMs: 500 }));
     };
     t.equal(await read({ from: timeOfBlock5, until: 5 }), '5');
@@ -171,16 +173,15 @@ for (const [name, faulty] of Object.entries({
 t.test(
   'blocks: a stream that a liar holds open ends when the others have pruned its block',
   async (t) => {
-    const { clientOf, at, correct, main, url } = await withFiveBlocks(t);
+    const { clientOf, at, url } = await withFiveBlocks(t);
     const event = await (
       await fetch(`${url}/v1/blocks/stream?transactions=full&from=2&until=2`)
     ).text();
-    main.oldest = 4;
-    main.blockOverrides.set(2, { kind: 'pruned' });
+    const pruned = at(/blocks/, rejecting(410, 'pruned'));
     // At last it sends a valid block, which a client that is still waiting would yield.
     const comments = Array<string>(10_000).fill(':\n\n');
-    const liar = at(/stream/, slowly([...comments, event]));
-    const create = () => clientOf([liar, correct, correct, correct], { silenceMs: 30 });
+    const liar = at(/stream/, slowly([...comments, event]), pruned);
+    const create = () => clientOf([liar, pruned, pruned, pruned], { silenceMs: 30 });
     for (const stream of [create().blocks({ from: 2 }), create().transactionStream({ from: 2 })])
       await t.rejects<unknown>(stream.next(), { code: 'pruned' });
   },
