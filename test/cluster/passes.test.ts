@@ -79,7 +79,7 @@ t.test('pass: library, commands and sidecar work while their own member is down'
   const order = { signer, idempotencyKey: 'order-17', data: 'paid' };
   const client = new Client(readPass(readFileSync(file)));
   const { id, creator } = await client.submitAndProve(order);
-  t.equal(creator.msp, 'beta', 'the pass supplies the MSP id');
+  t.equal(creator.mspId, 'beta', 'the pass supplies the MSP id');
   for (const query of [order, { ...order, msp: 'beta' }])
     t.equal((await client.findByKey(query)).id, id);
   t.match(await verbatim(['get', 'tx', id], environment), { code: 0, stdout: id, stderr: /^$/ });
