@@ -5,6 +5,7 @@ import { AccessControl, type AccessPolicy } from '../../api/access/access-contro
 import { ClientList, hashToken } from '../../api/access/client-list.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';
 import { isOwnConnection } from '../../orderer/host/client-access.ts';
+import { findPeerUser } from '../../rdma-binding/socket-owner.ts';
 import { readRenewable } from '../client/renewed-files.ts';
 import type { Log } from './outage-log.ts';
 
@@ -23,8 +24,9 @@ export function openAccess(tokenFile: string | undefined, log: Log): AccessContr
     // A shipper may tell nobody that it is refused.
     const isOwner = (socket: Socket): boolean => {
       if (isOwnConnection(socket)) return true;
-      if (!hasLogged)
-        log('info', 'a connection of another user gets only the probes', { cause: remedy });
+      // A connection that its client has closed has no user.
+      if (hasLogged || findPeerUser(socket) === undefined) return false;
+      log('info', 'a connection of another user gets only the probes', { cause: remedy });
       hasLogged = true;
       return false;
     };

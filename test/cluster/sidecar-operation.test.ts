@@ -37,6 +37,10 @@ t.test('sidecar: another user gets only the probes', { skip: skipReason() }, asy
   for (const request of ['GET /v1/blocks/0', 'POST /v1/transactions', 'GET /metrics'])
     t.match(await ask(request), /^HTTP\/1.1 403 .*"code":"foreign-user".*--token-file/s, request);
   t.match(await ask('GET /livez'), /^HTTP\/1.1 200 /);
+  const findLines = () =>
+    sidecar.readLog().filter(({ cause }) => `${cause}`.includes('--token-file'));
+  await until(() => findLines().length > 0);
+  t.equal(findLines().length, 1);
 });
 
 t.test('sidecar: takes a changed token without a restart', async (t) => {
