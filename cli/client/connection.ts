@@ -225,7 +225,12 @@ function explainRequestError(error: unknown): unknown {
   if (error instanceof AggregateError) {
     const problem = findProblem(error);
     if (problem !== undefined) return explainRequestError(problem);
-    const inner = error.errors.find(isRejection) ?? error.errors[0];
+    const [first] = error.errors;
+    // The answer of a survivor says more than the silence of the others.
+    const answer = isTlsFailure(first)
+      ? first
+      : error.errors.find((each) => each instanceof ResponseError);
+    const inner = error.errors.find(isRejection) ?? answer ?? first;
     if (inner instanceof ProblemError)
       return new Failure(
         'unreachable',

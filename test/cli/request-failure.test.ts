@@ -3,6 +3,7 @@ import t from 'tap';
 import { requestFailure } from '../../cli/client/connection.ts';
 import { Client } from '../../client/client.ts';
 import { AbandonedBlockError } from '../../client/follow/abandoned-blocks.ts';
+import { ResponseError } from '../../client/transport/request.ts';
 import { Writer } from '../support/fake-port.ts';
 
 const answering = (status: number, code: string) => () =>
@@ -21,6 +22,15 @@ function submitTo(...orderers: (() => Response)[]): Promise<unknown> {
   });
   return client.submit(new Writer().envelope('a')).catch(requestFailure);
 }
+
+t.test('exit code: the answer of a lone survivor is not confirmed', async (t) => {
+  const down = new TypeError('fetch failed');
+  const errors = [down, down, down, new ResponseError('the orderer cannot rule out newer blocks')];
+  t.match(requestFailure(new AggregateError(errors)), {
+    exitCode: 4,
+    message: /newer blocks.*VERBATIM_ASK_MEMBERS=false/,
+  });
+});
 
 t.test('exit code: a rejection counts only if no orderer may have accepted', async (t) => {
   const others = [withoutCredentials, withoutCredentials];
