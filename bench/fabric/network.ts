@@ -22,7 +22,7 @@ import { idsUpTo } from '../../cli/machine/network-file.ts';
 import { blockFile } from '../../cli/network/fabric-files.ts';
 import { Supervisor } from '../../cli/supervisor/supervisor.ts';
 import { defaultSocketOf } from '../../counter/process/folder.ts';
-import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
+import { encodeFirstBlock } from '../../ledger/config/first-block.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';

@@ -213,6 +213,7 @@ export function provideCard(home: string, options: CardOptions): Promise<Card> {
     const card = signCard(
       { ...content, ...(client && { clientKey: client.publicKeyPem }) },
       signer,
+      nodeCrypto,
     );
     await writeDurably(ownCardFile(home), formatCard(card.bytes));
     await syncEntry(dirname(home));

@@ -2,6 +2,7 @@
  * What a member approves alone: a change of the key, the addresses or the machine of its orderer, and a pass that lets
  * a new machine or an application read.
  */
+
 import { existsSync } from 'node:fs';
 import { Failure } from '../../base/failure.ts';
 import { formatPass } from '../../client/pass.ts';
@@ -11,7 +12,7 @@ import { approvalBytes } from '../../ledger/consortium/approvals.ts';
 import { type Card, signCard } from '../../ledger/consortium/card.ts';
 import { describeKey } from '../../ledger/consortium/describe-change.ts';
 import { ownChangeOf, passBase } from '../../ledger/consortium/terms.ts';
-import { generateSigner } from '../../ledger/crypto/node.ts';
+import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeAnchor, type VerifiedConfig } from '../../ledger/verify/anchor.ts';
 import { packProposal } from '../../orderer/files/introduction.ts';
 import { findOwnAnchor, readAnchorFile } from '../client/anchors.ts';
@@ -176,7 +177,11 @@ export async function printPass(config: VerifiedConfig, days: number, signer: Me
     throw new Failure('rejected', `No pass was made: the channel ${channel} has ${why}.`);
   }
   const { signer: holder, privateKeyPem: privateKey } = generateSigner('ed25519');
-  const card = signCard({ name: member.name, memberKey: member.key, addresses }, holder);
+  const card = signCard(
+    { name: member.name, memberKey: member.key, addresses },
+    holder,
+    nodeCrypto,
+  );
   const expires = new Date(Date.now() + days * dayMs).toISOString();
   const signed = packProposal(await signPass(config, card, days * dayMs, signer));
   const anchor = encodeAnchor(config);

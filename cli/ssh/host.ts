@@ -8,6 +8,7 @@ import { syncEntry } from '../../base/io/durable-folder.ts';
 import { version } from '../../base/version.ts';
 import { hostAndPort } from '../../ledger/config/addresses.ts';
 import { type Card, signCard } from '../../ledger/consortium/card.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { formatIntroduction, introductionFile } from '../../orderer/files/introduction.ts';
 import { writeLimit } from '../channel/disk-limit.ts';
@@ -73,7 +74,9 @@ export async function serve(message: Message) {
   switch (message.kind) {
     case 'identify': {
       const { name, addresses } = message;
-      return answerWith(signCard({ name, addresses }, loadIdentity(ordererKeyFile(folder))));
+      return answerWith(
+        signCard({ name, addresses }, loadIdentity(ordererKeyFile(folder)), nodeCrypto),
+      );
     }
     case 'create-next-key': {
       const key = await asOwner(folder, () => provideKey(nextKeyFile(folder)));

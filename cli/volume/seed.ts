@@ -181,5 +181,5 @@ export async function seedCard(options: Volume, entryFile: string | undefined): 
 
   // Kubernetes may open the files of a volume to the group of the pod, and an orderer rejects such a key.
   for (const each of keyFilesOf(file).filter(existsSync)) chmodSync(each, 0o600);
-  return signCard({ name: `orderer${id}`, addresses, counter }, await provideKey(file));
+  return signCard({ name: `orderer${id}`, addresses, counter }, await provideKey(file), nodeCrypto);
 }

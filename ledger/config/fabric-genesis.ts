@@ -26,7 +26,7 @@ import { type FaultModelName, faultModelOf } from '../fault-model.ts';
 import { empty } from '../protobuf.ts';
 import { encodeMessage } from '../protobuf-messages.ts';
 import type { EnvelopeOptions } from './approval.ts';
-import { encodeFirstBlock } from './genesis.ts';
+import { encodeFirstBlock } from './first-block.ts';
 
 type Address = { readonly host: string; readonly port: number };
 

@@ -8,7 +8,6 @@ import { type Addresses, addressesError, hostAndPort } from '../config/addresses
 import { hasRepeats, isCanonicalKey, memberNameError } from '../config/consortium.ts';
 import type { ConsenterEntry } from '../config/membership.ts';
 import { type CounterEntry, formatCounter, parseCounter } from '../counters.ts';
-import { portableCrypto } from '../crypto/portable.ts';
 import type { Crypto, Signer } from '../crypto-interface.ts';
 import { concat, toUtf8 } from '../protobuf.ts';
 import { encodeMessage, readCanonical, readMessage } from '../protobuf-messages.ts';
@@ -35,7 +34,7 @@ const signedBytes = (card: Uint8Array) => concat([toUtf8('verbatim/card/1 '), ca
 export function signCard(
   content: Omit<CardContent, 'ordererKey'>,
   orderer: Signer,
-  crypto: Crypto = portableCrypto,
+  crypto: Crypto,
 ): Card {
   const normalise = (pem = '') => canonicalPem(pem) || pem;
   const card = encodeMessage('Card', {

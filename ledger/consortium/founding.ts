@@ -2,7 +2,7 @@
 
 import { channelConfig, type NextConfig } from '../config/config.ts';
 import { encodeConfig } from '../config/encode-config.ts';
-import { encodeFirstBlock } from '../config/genesis.ts';
+import { encodeFirstBlock } from '../config/first-block.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { type Agreed, agreedConfig } from './agreed-part.ts';
 import { isFounding } from './channel-terms.ts';

@@ -6,7 +6,7 @@ import { succeeds } from '../../base/attempt.ts';
 import { requireDestination } from '../../cli/ssh/connection.ts';
 import { type Answer, formatAnswer, parseAnswer } from '../../cli/ssh/requests.ts';
 import { signCard } from '../../ledger/consortium/card.ts';
-import { generateSigner } from '../../ledger/crypto/node.ts';
+import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { Random } from '../consensus/core-simulation/random.ts';
 import { bootMachine, serveSsh, sshSkipReason } from '../networks/machines.ts';
 import { makeHosts } from '../support/network-namespaces.ts';
@@ -16,7 +16,8 @@ import { makeTempFolder } from '../support/temp-folder.ts';
 const addresses = { api: 'https://h1:8001', transport: 'h1:7001' };
 const cardAt = (at = addresses): string =>
   Buffer.from(
-    signCard({ name: 'orderer1', addresses: at }, generateSigner('ed25519').signer).bytes,
+    signCard({ name: 'orderer1', addresses: at }, generateSigner('ed25519').signer, nodeCrypto)
+      .bytes,
   ).toString('base64');
 
 t.test('ssh: a destination is no option, and has nothing that a shell reads', async (t) => {

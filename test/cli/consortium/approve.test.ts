@@ -13,7 +13,7 @@ import {
 import { reviewProposal } from '../../../cli/consortium/review.ts';
 import { formatCard } from '../../../cli/network/card-file.ts';
 import { encodeConfig } from '../../../ledger/config/encode-config.ts';
-import { encodeFirstBlock } from '../../../ledger/config/genesis.ts';
+import { encodeFirstBlock } from '../../../ledger/config/first-block.ts';
 import { agreedPartOf } from '../../../ledger/consortium/agreed-part.ts';
 import type { ChannelTerms } from '../../../ledger/consortium/terms.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';

@@ -12,7 +12,7 @@ import { type Proposal, writeProposal } from '../../../cli/consortium/proposal-f
 import { reviewOn, reviewProposal } from '../../../cli/consortium/review.ts';
 import { rootOf, type VerifiedConfig } from '../../../client/light/configs.ts';
 import { type ConfigContent, encodeConfig } from '../../../ledger/config/encode-config.ts';
-import { encodeFirstBlock } from '../../../ledger/config/genesis.ts';
+import { encodeFirstBlock } from '../../../ledger/config/first-block.ts';
 import type { ChannelSettings } from '../../../ledger/config/settings.ts';
 import { agreedPartOf, withCard, withOwnParts } from '../../../ledger/consortium/agreed-part.ts';
 import { type ChannelTerms, changeOf, ownChangeOf } from '../../../ledger/consortium/terms.ts';

@@ -13,7 +13,7 @@ import {
 } from '../../../cli/consortium/restart-terms.ts';
 import { rootOf, type VerifiedConfig } from '../../../client/light/configs.ts';
 import { encodeConfig } from '../../../ledger/config/encode-config.ts';
-import { encodeFirstBlock } from '../../../ledger/config/genesis.ts';
+import { encodeFirstBlock } from '../../../ledger/config/first-block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { ProposedChain, parties } from './proposed-chain.ts';

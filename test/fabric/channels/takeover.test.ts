@@ -1,7 +1,7 @@
 import t from 'tap';
 import { findStandbyCause } from '../../../fabric/channels/takeover.ts';
 import { channelConfig, isOwnBlock } from '../../../ledger/config/config.ts';
-import { encodeFirstBlock } from '../../../ledger/config/genesis.ts';
+import { encodeFirstBlock } from '../../../ledger/config/first-block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import {

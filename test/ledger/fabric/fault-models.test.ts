@@ -4,7 +4,7 @@ import { createHash, generateKeyPairSync } from 'node:crypto';
 import t from 'tap';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import { channelConfig } from '../../../ledger/config/config.ts';
-import { encodeFirstBlock } from '../../../ledger/config/genesis.ts';
+import { encodeFirstBlock } from '../../../ledger/config/first-block.ts';
 import { type CounterEntry, formatCounter } from '../../../ledger/counters.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';

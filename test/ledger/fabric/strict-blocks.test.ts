@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import t from 'tap';
 import { parseBlock } from '../../../ledger/block.ts';
 import { channelConfig } from '../../../ledger/config/config.ts';
-import { encodeFirstBlock } from '../../../ledger/config/genesis.ts';
+import { encodeFirstBlock } from '../../../ledger/config/first-block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { headerTypes, signedEnvelope } from '../../../ledger/envelope.ts';
 import { verifyBlockSignatures } from '../../../ledger/fabric/block-signatures.ts';
