@@ -18,7 +18,8 @@ function submitTo(...orderers: (() => Response)[]): Promise<unknown> {
   const client = new Client({
     orderers: orderers.map((_, index) => `http://127.0.0.1/${index}`),
     retryMs: 0,
-    fetch: async (url) => orderers[Number(url.split('/')[3])]!(),
+    fetch: async (url, { method }) =>
+      method === 'POST' ? orderers[Number(url.split('/')[3])]!() : withoutCredentials(),
   });
   return client.submit(new Writer().envelope('a')).catch(requestFailure);
 }
