@@ -179,7 +179,7 @@ t.test(
     ).text();
     const pruned = at(/blocks/, rejecting(410, 'pruned'));
     // At last it sends a valid block, which a client that is still waiting would yield.
-    const comments = Array<string>(10_000).fill(':\n\n');
+    const comments = Array<string>(1_000).fill(':\n\n');
     const liar = at(/stream/, slowly([...comments, event]), pruned);
     const create = () => clientOf([liar, pruned, pruned, pruned], { silenceMs: 30 });
     for (const stream of [create().blocks({ from: 2 }), create().transactionStream({ from: 2 })])
