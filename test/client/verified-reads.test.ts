@@ -225,7 +225,7 @@ t.test('client: one orderer neither changes, omits nor adds a member of a place'
     for (const change of [{ hash: truth.id }, { time: undefined }, { number: '01' }, { more: 1 }]) {
       const block = { ...truth.block, ...change };
       lie(1, /transactions/, () => Response.json({ ...truth, block, data: 'false' }));
-      t.strictSame(await client().submit(envelope), truth);
+      t.strictSame(await client().submit(envelope), { ...truth, duplicate: true });
       if (canRead) t.strictSame(await client().transaction(truth.id), truth);
     }
     for (const id of [1, 2, 3]) lie(id, /blocks/, () => problemResponse(401, 'no-credentials'));
