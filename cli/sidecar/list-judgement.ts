@@ -15,13 +15,9 @@ import {
 import { createPacer, signingCost } from '../../api/rest/submission-pace.ts';
 import { rejectionProblem } from '../../api/rest/submission-responses.ts';
 import { toHex } from '../../base/text.ts';
-import { inParts } from '../../client/ask/joiner.ts';
 import type { Reader } from '../../client/ask/reader.ts';
 import { findEnvelopes } from '../../client/read/find-envelopes.ts';
-import { fetchProofs } from '../../client/read/proofs.ts';
-import { findTransaction } from '../../client/read/verified-reads.ts';
 import { decodeEnvelope, isSignedByCreator } from '../../client/sign/create-envelope.ts';
-import { hasProblem } from '../../client/transport/request.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import {
@@ -34,7 +30,6 @@ import { validationCodes } from '../../ledger/envelope-rule.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { rejectionCodes } from '../../orderer/admission/admit-rows.ts';
 import { createRejectionDescriber } from '../../orderer/api-adapter/rejection-details.ts';
-import { batchProofsMax } from '../../proofs/proof-batch.ts';
 import { type Context, problemOfRejection } from './handler.ts';
 
 const { sha256 } = fastestCrypto;
@@ -96,14 +91,10 @@ async function findSettled(reader: Reader, ids: readonly string[], timeoutMs: nu
   const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
     const found = await findEnvelopes(reader, ids);
-    const missing = ids.filter((_, at) => found[at] === undefined);
-    const id = await findKnown(reader, missing);
-    if (id === undefined) return found;
-    const failure = await findTransaction(reader, id).then(
-      () => undefined,
-      (error) => error,
-    );
-    if (hasProblem(failure, 'pruned')) {
+    const row = found.findIndex((each) => typeof each === 'string');
+    const id = ids[row];
+    if (id === undefined) return found as (Uint8Array | undefined)[];
+    if (found[row] === 'pruned') {
       const detail =
         'A transaction has this ID, and cannot be compared, because its block is pruned.';
       return { id, reason: problem('pruned', detail, { id, outcome: 'unknown' }) };
@@ -114,21 +105,6 @@ async function findSettled(reader: Reader, ids: readonly string[], timeoutMs: nu
     }
     await sleep(pendingPauseMs, undefined, { signal: reader.signal });
   }
-}
-
-/** Enough orderers must know the same ID, so that a liar cannot hold up a list. */
-async function findKnown(reader: Reader, ids: readonly string[]): Promise<string | undefined> {
-  const { witnessCount } = reader;
-  for (const part of inParts(ids, batchProofsMax)) {
-    const batches = await reader.ask((turn) => fetchProofs(reader, turn, part), {
-      width: witnessCount,
-      isEnough: ({ length }) => length >= witnessCount,
-    });
-    const countKnowing = (row: number) => batches.filter((each) => each[row] !== 'unknown').length;
-    const known = part.find((_, row) => countKnowing(row) >= witnessCount);
-    if (known !== undefined) return known;
-  }
-  return undefined;
 }
 
 function findConflict({ bytes, isSigned }: Entry, first: Uint8Array): Problem | undefined {

@@ -6,15 +6,19 @@ import { onProblem } from '../transport/request.ts';
 import { type BatchResult, fetchProofs } from './proofs.ts';
 import { findTransaction, isFound } from './verified-reads.ts';
 
+/** `pending`: a correct orderer knows the transaction, which is not certified yet. `pruned`: its block is deleted. */
+export type FoundEnvelope = Uint8Array | 'pending' | 'pruned' | undefined;
+
 /**
- * The verified envelope of each ID that the chain has. For the others, a correct orderer has no certified one, but it may
- * lack the newest blocks. So undefined is no denial: only a submission decides.
+ * The verified envelope of each ID that the chain has. Undefined means that a correct orderer does not know the ID, but it
+ * may lack the newest blocks. So that is no denial: only a submission decides. The search ends early if one is `pending`
+ * or `pruned`, because the list cannot be compared then.
  */
 export async function findEnvelopes(
   reader: Reader,
   ids: readonly string[],
-): Promise<(Uint8Array | undefined)[]> {
-  const found = new Map<string, Uint8Array | undefined>();
+): Promise<FoundEnvelope[]> {
+  const found = new Map<string, FoundEnvelope>();
   const { witnessCount } = reader;
   const count = (batches: readonly BatchResult[][], row: number, kind: BatchResult): number =>
     batches.filter((batch) => batch[row] === kind).length;
@@ -31,19 +35,21 @@ export async function findEnvelopes(
             Math.max(count(all, row, 'unknown'), count(all, row, 'unproved')) >= witnessCount,
         ),
     });
-    for (const [row, id] of part.entries()) {
+    const findOne = async (id: string, row: number): Promise<void> => {
       const proved = findProved(batches, row);
       if (proved !== undefined) found.set(id, proved.envelope);
       else if (count(batches, row, 'unknown') < witnessCount)
         found.set(id, await findAlone(reader, id));
-    }
+    };
+    // At the same time, so that these share their requests and their blocks, too.
+    await Promise.all(part.map(findOne));
+    if (part.some((id) => typeof found.get(id) === 'string')) break;
   }
   return ids.map((id) => found.get(id));
 }
 
-async function findAlone(reader: Reader, id: string): Promise<Uint8Array | undefined> {
-  const found = await findTransaction(reader, id).catch(
-    onProblem({ 'no-such-transaction': undefined, pruned: undefined }),
+const findAlone = (reader: Reader, id: string): Promise<FoundEnvelope> =>
+  findTransaction(reader, id).then(
+    (found) => (isFound(found) ? found.envelope : 'pending'),
+    onProblem<FoundEnvelope>({ 'no-such-transaction': undefined, pruned: 'pruned' }),
   );
-  return found && isFound(found) ? found.envelope : undefined;
-}

@@ -329,7 +329,7 @@ export const calls: Readonly<Record<string, Call>> = {
     // An orderer that is cut off may lack a transaction.
     for (const [row, envelope] of envelopes.entries())
       if (envelope !== undefined || world.condition !== 'cut off')
-        assert.equal(envelope && toBase64(envelope), truth[row]);
+        assert.equal(typeof envelope === 'object' ? toBase64(envelope) : envelope, truth[row]);
   },
   async chain({ world, client }) {
     const { blocks, configs } = world.chain;
