@@ -20,7 +20,6 @@ import {
   defaultFetch,
   isAccessDenied,
   isRejection,
-  ProblemError,
 } from '../../client/transport/request.ts';
 import { systemRuntime } from '../../client/transport/system-runtime.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -137,15 +136,7 @@ export async function refuseOtherNetwork(urls: readonly string[]): Promise<void>
 /** The block 0 that a client without `trust` would keep to. */
 async function findAgreedRoot(urls: readonly string[]): Promise<VerifiedConfig> {
   await refuseOtherNetwork(urls);
-  const reader = await new Reader({ orderers: [...new Set(urls)], retryMs: 0 })
-    .open()
-    .catch((error) => {
-      if (error instanceof AggregateError || error instanceof ProblemError) throw error;
-      throw new Failure(
-        'unverified',
-        `The orderers have sent an invalid block 0: ${error.message}.`,
-      );
-    });
+  const reader = await new Reader({ orderers: [...new Set(urls)], retryMs: 0 }).open();
   const root = reader.trustedChain.genesis;
   if ((channelOfUrl(urls[0]!) ?? root.channel) === root.channel) return root;
   throw new Failure('unverified', `The blocks at ${urls[0]} are those of channel ${root.channel}.`);

@@ -3,10 +3,12 @@
  * This file says when the answers suffice, and what a failure means.
  */
 
+import { succeeds } from '../../base/attempt.ts';
 import { anySignal } from '../../base/signals.ts';
 import { parseBlockHeader } from '../../ledger/block.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { channelBases, requireUrls } from '../arguments.ts';
 import {
   type Question,
@@ -178,9 +180,10 @@ export class Reader {
     const { crypto } = platform;
     const attempt = async (turn: OrdererTurn) => {
       const { body } = await this.get(turn, 'blocks/0', asBytes);
-      // `trust` also takes an anchor, in which a liar could add configs.
-      if (parseBlockHeader(body)?.number === 0) return body;
-      throw new ResponseError('the response is not block 0');
+      // `readAnchor` also takes an anchor, in which a liar could add configs.
+      if (parseBlockHeader(body)?.number === 0 && succeeds(() => readAnchor(crypto, body)))
+        return body;
+      throw new ResponseError('the orderer has sent an invalid block 0');
     };
     const findCommon = (blocks: readonly Uint8Array[]) =>
       blocks.find((one) => blocks.filter((other) => equalBytes(one, other)).length >= witnessCount);
