@@ -205,7 +205,7 @@ type ItemJson = {
 } & {
     readonly problem?: {
         readonly code: RejectionCode | 'schema' | 'idempotency-conflict';
-        /** Only from a client with `trust`: it has read the first transaction of an `identity-conflict`, which has other data. */
+        /** Only from the library: it has read the first transaction of an `identity-conflict`, which has other data. */
         readonly hasOtherData?: true;
     };
 };

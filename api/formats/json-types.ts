@@ -109,7 +109,7 @@ export const transaction = object(
 export type ItemJson = ValueOf<typeof item> & {
   readonly problem?: {
     readonly code: RejectionCode | 'schema' | 'idempotency-conflict';
-    /** Only from a client with `trust`: it has read the first transaction of an `identity-conflict`, which has other data. */
+    /** Only from the library: it has read the first transaction of an `identity-conflict`, which has other data. */
     readonly hasOtherData?: true;
   };
 };

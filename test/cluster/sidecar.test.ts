@@ -355,7 +355,7 @@ t.test('applications: syslog-ng ships a log', { skip: skipReason('syslog-ng') },
   const source = `source { file("${log}" flags(no-parse)); };`;
   writeFileSync(
     settings,
-    `@version: 3.38\n${exampleIn('syslog-ng')}log { ${source} destination(verbatim); };\n`,
+    `@version: 3.38\n${exampleIn('syslog-ng')}log { ${source} destination(verbatim); flags(flow-control); };\n`,
   );
   const lines = ['log: Müller has logged in', 'log: "quoted" \\ %s', 'log: the end'];
   writeFileSync(log, `${lines[0]}\n`);
@@ -368,11 +368,10 @@ t.test('applications: syslog-ng ships a log', { skip: skipReason('syslog-ng') },
     /starting up/,
   );
   appendFileSync(log, `${lines.slice(1).join('\n')}\n`);
-  await until(async () => (await listData()).includes(lines.at(-1)!));
-  t.same(
-    (await listData()).filter((data) => data.startsWith('log:')),
-    lines,
-  );
+  const listMessages = async (): Promise<string[]> =>
+    (await listData()).flatMap((data) => (data.includes('"log: ') ? JSON.parse(data).message : []));
+  await until(async () => (await listMessages()).includes(lines.at(-1)!));
+  t.strictSame(await listMessages(), lines);
 });
 
 t.test('sidecar: without a quorum, it is not ready, and denies nothing', async (t) => {
