@@ -1,10 +1,11 @@
 /** Follows the chain for the streams of the sidecar: by pages while it is far behind, and then by the stream of an orderer. */
-import type { HeaderJson } from '../../api/formats/json-types.ts';
+
 import type { Reader } from '../../client/ask/reader.ts';
 import { AbandonedBlockError } from '../../client/follow/abandoned-blocks.ts';
-import { type LinkedBlock, readBacklog } from '../../client/follow/backlog.ts';
+import { readBacklog, toKnown } from '../../client/follow/backlog.ts';
 import { followBlocks } from '../../client/follow/streams.ts';
 import { readNamedBlock } from '../../client/read/chain-ends.ts';
+import type { LinkedBlock } from '../../client/read/linked-blocks.ts';
 import type { ProvedBlock } from '../../client/verify/current-chain.ts';
 
 /** Names the block that a stream needs next. */
@@ -12,7 +13,7 @@ export type Link = { readonly number: number; readonly previousHash: string };
 
 /** A block of the current chain. Its transactions need no more than this, and other events need its certificate. */
 export type FeedBlock = {
-  readonly header: Pick<HeaderJson, 'number' | 'hash' | 'previousHash' | 'time'>;
+  readonly header: LinkedBlock['header'];
   readonly envelopes: readonly Uint8Array[];
   readonly size: number;
   certify(): ProvedBlock | Promise<ProvedBlock>;
@@ -27,7 +28,7 @@ export async function* followFrom(
 ): AsyncGenerator<FeedBlock, void, void> {
   let known = first === 0 ? undefined : { number: first - 1, hash: previousHash };
   for await (const block of readBacklog(reader, { first, until, known }, signal)) {
-    known = { number: block.number, hash: block.hash };
+    known = toKnown(block);
     yield withLateCertificate(reader, block);
   }
   const start = { from: (known?.number ?? -1) + 1, known };
@@ -38,7 +39,8 @@ export async function* followFrom(
 }
 
 function withLateCertificate(reader: Reader, linked: LinkedBlock): FeedBlock {
-  const { number, hash, previousHash, time, envelopes, bytes } = linked;
+  const { header, envelopes, bytes } = linked;
+  const { number, hash } = toKnown(linked);
   let certified: Promise<ProvedBlock> | undefined;
   const certify = async (): Promise<ProvedBlock> => {
     try {
@@ -53,6 +55,5 @@ function withLateCertificate(reader: Reader, linked: LinkedBlock): FeedBlock {
       throw error;
     }
   };
-  const header = { number: `${number}`, hash, previousHash, time };
   return { header, envelopes, size: bytes.length, certify: () => (certified ??= certify()) };
 }

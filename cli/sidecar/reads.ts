@@ -6,15 +6,19 @@ import { normalisePem } from '../../api/formats/idempotency-keys.ts';
 import { schemaProblem } from '../../api/http/errors.ts';
 import { jsonType, octetStreamType, textType } from '../../api/http/media-types.ts';
 import { httpResponse, jsonResponse, noStore } from '../../api/http/responses.ts';
-import type { ParsedBlock, TransactionDetail } from '../../api/rest/block-cache.ts';
+import type { TransactionDetail } from '../../api/rest/block-cache.ts';
 import { nextLink, type Order, stepOf } from '../../api/rest/list-range.ts';
 import { decodedResponse, type KeyQuery } from '../../api/rest/routes/transactions.ts';
 import type { Decoding } from '../../api/rest/transaction-content.ts';
-import { type ScanOptions, TransactionScan } from '../../api/rest/transaction-scan.ts';
+import {
+  type ScannedBlock,
+  type ScanOptions,
+  TransactionScan,
+} from '../../api/rest/transaction-scan.ts';
 import { isBlockNumber } from '../../client/arguments.ts';
 import { readNamedBlock } from '../../client/read/chain-ends.ts';
 import { describeBlock, type Found } from '../../client/read/transaction-json.ts';
-import { listBlocks as readBlocks } from '../../client/read/transaction-lists.ts';
+import { listLinkedBlocks, listBlocks as readBlocks } from '../../client/read/transaction-lists.ts';
 import { findTransaction, isFound, placeOf } from '../../client/read/verified-reads.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { type Handler, toParsedBlock } from './handler.ts';
@@ -117,7 +121,7 @@ async function pageOf(items: AsyncIterable<Item>, path: string, query: Page) {
 }
 
 /** Yields the matches of a block from an index on. */
-async function* scanBlock(scan: TransactionScan, block: ParsedBlock, first: number) {
+async function* scanBlock(scan: TransactionScan, block: ScannedBlock, first: number) {
   for (let next = first; next >= 0 && next < block.envelopes.length;) {
     const slice = await scan.nextSlice(block, next, Infinity);
     yield* slice.matches;
@@ -134,9 +138,9 @@ export const listTransactions: Handler<Range & Filter & { index?: number }> = as
   const step = stepOf(query.order);
   const scan = new TransactionScan(fastestCrypto.sha256, { ...query, hasPlace: true, step });
   async function* list() {
-    for await (const proved of readBlocks(reader, { ...query, signal })) {
-      const block = toParsedBlock(proved);
-      const { number: from, count } = block.head;
+    for await (const { header, envelopes } of listLinkedBlocks(reader, { ...query, signal })) {
+      const block = { head: { header }, envelopes };
+      const [from, count] = [Number(header.number), envelopes.length];
       const given = `${from}` === query.from ? query.index : undefined;
       const first = step > 0 ? (given ?? 0) : Math.min(given ?? count, count - 1);
       for await (const { index, text } of scanBlock(scan, block, first))

@@ -13,7 +13,7 @@ import { blockNumberOf, describeBlock, describeHeaderEvent } from '../read/trans
 import { requireNamed } from '../read/verified-reads.ts';
 import { rebuildBlock, type VerifiedTransaction } from '../verify/chain-verifier.ts';
 import type { ProvedBlock } from '../verify/current-chain.ts';
-import { readBacklog } from './backlog.ts';
+import { readBacklog, toKnown } from './backlog.ts';
 import {
   BlockStream,
   type StreamOptions,
@@ -89,9 +89,10 @@ async function* followTransactions(reader: Reader, start: Start, options: Stream
   let rest: Start = { from: first, known: start.known };
   if (typeof first === 'number') {
     const range = { first, until, known: start.known };
-    for await (const { number, hash, describe } of readBacklog(reader, range, options.signal)) {
-      rest = { from: number + 1, known: { number, hash } };
-      yield { number, transactions: describe() };
+    for await (const block of readBacklog(reader, range, options.signal)) {
+      const known = toKnown(block);
+      rest = { from: known.number + 1, known };
+      yield { number: known.number, transactions: block.transactions };
     }
   }
   for await (const { header, transactions } of followBlocks(reader, rest, { ...options, until }))

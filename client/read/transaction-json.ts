@@ -2,7 +2,12 @@
 
 import { readContent } from '../../api/formats/envelope-content.ts';
 import { checkJsonText } from '../../api/formats/json-text.ts';
-import type { BlockJson, ListedTransactionJson, PlaceJson } from '../../api/formats/json-types.ts';
+import type {
+  BlockJson,
+  HeaderJson,
+  ListedTransactionJson,
+  PlaceJson,
+} from '../../api/formats/json-types.ts';
 import { toBase64, toHex } from '../../base/text.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
@@ -24,7 +29,7 @@ export function blockNumberOf(claim: unknown): number {
 }
 
 export const describePlace = (
-  { header }: Pick<ProvedBlock, 'header'>,
+  { header }: { readonly header: Pick<HeaderJson, 'number' | 'hash' | 'time'> },
   index: number,
 ): PlaceJson => ({
   number: header.number,

@@ -2,13 +2,16 @@
  * Lists transactions. The client reads the blocks of the range and filters them itself, so no orderer can forge
  * or omit a transaction. For a filter, it skips the blocks in which enough orderers find no match.
  */
+
 import { matchesFilter } from '../../api/formats/envelope-content.ts';
+import { toHex } from '../../base/text.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { type BlockName, encodeBlockName, isBlockNumber } from '../arguments.ts';
 import type { Attempt, OrdererTurn, Reader } from '../ask/reader.ts';
 import { findAgreed } from '../ask/rejections.ts';
 import { hasProblem, onProblem, parseJson, ResponseError } from '../transport/request.ts';
-import type { ProvedBlock } from '../verify/current-chain.ts';
 import { findLatest, findOldest } from './chain-ends.ts';
+import { type LinkedBlock, readLinkedBlocks } from './linked-blocks.ts';
 import {
   blockNumberOf,
   type Decoding,
@@ -38,6 +41,12 @@ type PageStart = { readonly from: BlockName; readonly index?: number };
 
 /** Blocks from `first` to `last`, in the order of the list. */
 type Run = { readonly first: number; readonly last: number };
+
+type ReadBlocks<Block> = (
+  turn: OrdererTurn,
+  from: number,
+  countMax: number,
+) => Promise<readonly Block[]>;
 
 const blocksPerRequestMax = 1_000;
 /** Orderers end a response at about 4 MiB. */
@@ -85,24 +94,40 @@ export async function* listTransactions(reader: Reader, query: TransactionQuery)
   const { order = 'asc', decode = 'base64' } = query;
   if (!['asc', 'desc'].includes(order) || !['base64', 'text', 'json'].includes(decode))
     throw new TypeError('`order` must be asc or desc, and `decode` base64, text or json');
-  for await (const block of listBlocks(reader, query)) {
-    const matches = block.transactions.filter((each) => matchesFilter(each, query));
-    for (const { id, index } of order === 'asc' ? matches : matches.reverse()) {
-      const found = { id, envelope: block.envelopes[index]!, place: describePlace(block, index) };
-      yield describeTransaction(found, query.decode);
+  const { sha256 } = reader.trustedChain.trust.crypto;
+  for await (const block of listLinkedBlocks(reader, query)) {
+    const entries = [...block.envelopes.entries()];
+    for (const [index, envelope] of order === 'asc' ? entries : entries.reverse()) {
+      const id = toHex(computeEnvelopeId(sha256, envelope));
+      const found = { id, envelope, place: describePlace(block, index) };
+      const transaction = describeTransaction(found, query.decode);
+      if (matchesFilter(transaction, query)) yield transaction;
     }
   }
 }
 
-/** Yields the verified blocks of the range that may have matches. */
-export async function* listBlocks(reader: Reader, query: TransactionQuery) {
+/** Yields the blocks of the range that may have matches. */
+export const listLinkedBlocks = (reader: Reader, query: TransactionQuery) =>
+  listRange(reader, query, (turn, from, count) => readLinkedBlocks(reader, turn, from, count));
+
+/** The same with their certificates. */
+export const listBlocks = (reader: Reader, query: TransactionQuery) =>
+  listRange(reader, query, (turn, from, count) =>
+    reader.trustedChain.readBlocks(turn, from, count),
+  );
+
+async function* listRange<Block extends LinkedBlock>(
+  reader: Reader,
+  query: TransactionQuery,
+  read: ReadBlocks<Block>,
+) {
   const { from, until } = query;
   const step = stepOf(query);
   const high = await findHighest(reader, (step > 0 ? until : from) ?? 'latest', query);
   const low = await findLowest(reader, (step > 0 ? from : until) ?? 'oldest', query);
   if (low > high) return;
   const range = step > 0 ? { first: low, last: high } : { first: high, last: low };
-  for await (const run of findRuns(reader, query, range)) yield* readRun(reader, query, run);
+  for await (const run of findRuns(reader, query, range)) yield* readRun(reader, query, run, read);
 }
 
 /** The number of the block with this name. Infinity if enough orderers confirm that the chain has not reached it. */
@@ -200,17 +225,18 @@ async function searchBlocks(reader: Reader, query: TransactionQuery, { first, la
 }
 
 /** Requests more and more blocks at a time, because the application may want only the first transactions. */
-async function* readRun(
+async function* readRun<Block extends LinkedBlock>(
   reader: Reader,
   query: TransactionQuery,
   { first, last }: Run,
-): AsyncGenerator<ProvedBlock> {
+  read: ReadBlocks<Block>,
+): AsyncGenerator<Block> {
   const step = stepOf(query);
   for (let next = first, count = 1; step * (last - next) >= 0;) {
     count = Math.min(count, blocksPerRequestMax, step * (last - next) + 1);
     const [from, countMax] = [step > 0 ? next : next - count + 1, count];
     const blocks = await reader
-      .askOne((turn) => reader.trustedChain.readBlocks(turn, from, countMax), {
+      .askOne((turn) => read(turn, from, countMax), {
         isBulk: true,
         signal: query.signal,
       })
