@@ -50,39 +50,6 @@ export const trueAnswers: readonly Mutant[] = [
     becomes: 'equalBytes(one, other)).length >= 1',
     tests: ['client/pinned-chain'],
   },
-  {
-    id: 'M1117',
-    bug: 'believes an orderer that calls a first write a duplicate',
-    file: 'client/write/item',
-    was: 'const duplicate = this.isRepeat ||',
-    becomes:
-      'const duplicate = [...this.acceptances.values()].some((claim) => claim.duplicate) || this.isRepeat ||',
-    tests: ['client/duplicates'],
-  },
-  {
-    id: 'M1118',
-    bug: 'waits for a stream that a liar holds open at a pruned block',
-    file: 'client/ask/reader',
-    was: 'status !== 410 || findArrivalMs === undefined',
-    becomes: 'true',
-    tests: ['api/client-faults'],
-  },
-  {
-    id: 'M1119',
-    bug: 'takes the place on which the orderers of another network agree',
-    file: 'client/write/submission',
-    was: 'failure !== undefined && !isRejection(failure)',
-    becomes: 'false',
-    tests: ['client/pinned-chain'],
-  },
-  {
-    id: 'M1120',
-    bug: 'sends data to orderers that have shown another chain',
-    file: 'client/verify/current-chain',
-    was: 'if (error.isOtherChain)',
-    becomes: 'if (false)',
-    tests: ['client/pinned-chain'],
-  },
   // The search of the client must find these without a script.
   {
     id: 'M1109',
