@@ -92,7 +92,7 @@ t.test('other network: at one address, it gets no transaction and no row', async
 
 t.test('other network: it gets no transaction if it does not know the token', async (t) => {
   const { lie, receivers } = await serve(t, [other]);
-  lie(1, /chain/, () => problemResponse(401, 'no-credentials'));
+  lie(1, /^(?!.v1.transactions\?)/, () => problemResponse(401, 'no-credentials'));
   await t.rejects(submit(), { code: 'no-credentials' });
   t.strictSame(receivers, []);
 });
