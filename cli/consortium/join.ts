@@ -222,7 +222,7 @@ function findSeat(home: string, target: NextConfig) {
 export const explainDenial =
   (cause: string) =>
   (error: unknown): never => {
-    const errors: Error[] = error instanceof AggregateError ? error.errors : [];
+    const errors: Error[] = error instanceof AggregateError ? error.errors : [error];
     if (errors.some(isAccessDenied))
       throw new Failure('rejected', `The orderers do not let this machine read: ${cause}.`);
     if (!errors.some(({ cause }) => errorCode(cause) === refusedAddressCode)) throw error;
