@@ -27,13 +27,14 @@ type OwnCall<Input, Output> = Call<Input, Output> & { isOpen: boolean; onLeave?:
 
 /** With two, the client prepares one group while the orderers work on the other. */
 const groupsMax = 2;
-const holdMsMax = 10;
+/** The more calls are under way, the longer they take, and the less a further small group helps. */
+const holdMsOf = (callCount: number): number => Math.min(50, 10 + callCount / 2);
 
 export class Joiner<Input, Output> {
   readonly #rules: JoinRules<Input, Output>;
   #waiting: OwnCall<Input, Output>[] = [];
   /** The groups that are under way, oldest first. */
-  readonly #groups = new Set<{ readonly startMs: number }>();
+  readonly #groups = new Set<{ readonly startMs: number; readonly callCount: number }>();
   #isDue = false;
   #cancelTimer: (() => void) | undefined;
 
@@ -74,8 +75,10 @@ export class Joiner<Input, Output> {
     if (this.#isDue || this.#waiting.length === 0) return;
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    const startMs = [...this.#groups].at(-groupsMax)?.startMs ?? -Infinity;
-    const holdMs = startMs + holdMsMax - systemRuntime.now();
+    const groups = [...this.#groups];
+    const startMs = groups.at(-groupsMax)?.startMs ?? -Infinity;
+    const callCount = groups.reduce((sum, group) => sum + group.callCount, 0);
+    const holdMs = startMs + holdMsOf(callCount) - systemRuntime.now();
     if (holdMs > 0) this.#cancelTimer = systemRuntime.after(holdMs, () => this.#startAll());
     else {
       this.#isDue = true;
@@ -90,7 +93,7 @@ export class Joiner<Input, Output> {
   }
 
   async #start(calls: readonly OwnCall<Input, Output>[]): Promise<void> {
-    const group = { startMs: systemRuntime.now() };
+    const group = { startMs: systemRuntime.now(), callCount: calls.length };
     const left = new AbortController();
     const onLeave = (): void => {
       if (!calls.some(({ isOpen }) => isOpen)) left.abort();

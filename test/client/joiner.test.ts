@@ -5,7 +5,7 @@ import { SeededRandom } from '../support/seeded-random.ts';
 import { VirtualTime } from './search/virtual-time.ts';
 
 /** The longest time for which a call may wait for its group to begin. */
-const holdMsMax = 10;
+const holdMsMax = 50;
 const groupCallsMax = 5;
 
 type Plan = { readonly atMs: number; readonly abortMs?: number };
