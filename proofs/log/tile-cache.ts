@@ -1,6 +1,6 @@
 /**
  * What a stored tree keeps in memory, so that a proof takes a few dozen hashes instead of a thousand, and mostly one read
- * of the disk or none. The tree only grows, so nothing here becomes false. It fills only as readers ask, up to 8 MB.
+ * of the disk or none. The tree only grows, so nothing here becomes false. It fills only as readers ask, up to 11 MB.
  */
 import { LRUCache } from 'lru-cache';
 import { type Entry, entryBytes, parseEntry } from '../entry.ts';
@@ -19,7 +19,7 @@ type Start = Pick<Entry, 'block' | 'index'>;
 export class TileCache {
   readonly #sha256: Sha256;
   readonly #readItems: (level: number, index: number) => Promise<Uint8Array>;
-  readonly #tiles = createCache<Uint8Array>(64);
+  readonly #tiles = createCache<Uint8Array>(256);
   readonly #roots = createCache<Uint8Array>(16_384);
   readonly #starts = createCache<Start>(8_192);
 
