@@ -2,8 +2,9 @@
  * The proofs of many transactions under one checkpoint, as an orderer sends them to a client. Their paths overlap, so the
  * batch has only the hashes that do not follow from its entries. It is a list of items, each preceded by its length:
  *
- *     the checkpoint · those hashes, from left to right · one item for each transaction that was asked for
+ *     the checkpoint · those hashes, from left to right · headers · one item for each transaction that was asked for
  *
+ * The headers are those of the transactions' blocks, as a JSON array, or empty unless they were asked for. No proof rests on them.
  * The item of a transaction is the index of its entry (u64, big-endian), the entry, and the envelope unless that was left
  * out. It is empty if the orderer does not know the transaction, and one zero byte if this batch does not prove it.
  */
@@ -30,26 +31,32 @@ export type BatchEntry = {
 export type ProofBatch = {
   readonly checkpoint: string;
   readonly hashes: Uint8Array;
+  readonly headers: string;
   readonly items: readonly (BatchEntry | 'unknown' | 'unproved')[];
 };
 
 const indexBytes = 8;
 const unproved = Uint8Array.of(0);
 
-export function encodeBatch({ checkpoint, hashes, items }: ProofBatch): Uint8Array {
+export function encodeBatch({ checkpoint, hashes, headers, items }: ProofBatch): Uint8Array {
   const encoded = items.map((item) => {
     if (typeof item === 'string') return item === 'unknown' ? empty : unproved;
     return concat([encodeU64(item.index), item.entry, item.envelope]);
   });
-  return encodeList([toUtf8(checkpoint), hashes, ...encoded]);
+  return encodeList([toUtf8(checkpoint), hashes, toUtf8(headers), ...encoded]);
 }
 
 /** Verifies nothing. `count`: how many transactions were asked for. Throws an `InvalidText`. */
 export function parseBatch(bytes: Uint8Array, count: number): ProofBatch {
-  const [checkpoint, hashes, ...items] = splitList(bytes, count + 2) ?? [];
-  if (hashes === undefined || hashes.length % hashBytes !== 0 || items.length !== count)
+  const [checkpoint, hashes, headers, ...items] = splitList(bytes, count + 3) ?? [];
+  if (!hashes || !headers || hashes.length % hashBytes !== 0 || items.length !== count)
     throw new InvalidText(`the response is not a batch of ${count} proofs`);
-  return { checkpoint: fromUtf8(checkpoint!), hashes, items: items.map(parseItem) };
+  return {
+    checkpoint: fromUtf8(checkpoint!),
+    hashes,
+    headers: fromUtf8(headers),
+    items: items.map(parseItem),
+  };
 }
 
 function parseItem(item: Uint8Array): ProofBatch['items'][number] {

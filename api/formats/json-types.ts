@@ -105,6 +105,9 @@ export const transaction = object(
   ['duplicate', 'client', 'block', 'type', 'creator', 'time', 'size', 'data'],
 );
 
+/** The member `attached` of a response to `Prefer: attach=`, in base64: the stored block, or a batch of one proof. */
+export type AttachedJson = { readonly block?: string; readonly proof?: string };
+
 /** Result of one item of a list. `status` is the HTTP status that a single submission would have had. */
 export type ItemJson = ValueOf<typeof item> & {
   readonly problem?: {

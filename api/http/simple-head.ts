@@ -20,6 +20,7 @@ const headerNames = [
   'content-length',
   'content-type',
   'host',
+  'prefer',
   'sec-fetch-mode',
   'user-agent',
 ];

@@ -15,7 +15,7 @@ type Found = { readonly row: number; readonly place: Place; readonly envelope: U
 export async function readProofBatch(
   channel: ChannelContext,
   ids: readonly string[],
-  hasEnvelopes: boolean,
+  { hasEnvelopes = false, hasHeaders = false },
 ): Promise<ProofBatch> {
   const { port } = channel;
   const statuses = await Promise.all(ids.map((id) => port.transaction(id)));
@@ -30,12 +30,19 @@ export async function readProofBatch(
   const found = hasEnvelopes ? await readEnvelopes(channel, certified) : certified;
   const proved =
     found.length > 0 && (await port.transparencyLog.proveEntries(found.map(({ place }) => place)));
-  if (!proved || isRefusal(proved)) return { checkpoint: '', hashes: empty, items };
+  if (!proved || isRefusal(proved)) return { checkpoint: '', hashes: empty, headers: '', items };
   for (const [at, { row, envelope }] of found.entries()) {
     const entry = proved.entries[at]!;
     if (!isRefusal(entry)) items[row] = { ...entry, envelope };
   }
-  return { checkpoint: proved.checkpoint, hashes: proved.hashes, items };
+  const headers = hasHeaders ? await readHeaders(channel, found) : '';
+  return { checkpoint: proved.checkpoint, hashes: proved.hashes, headers, items };
+}
+
+async function readHeaders({ blockCache }: ChannelContext, found: readonly Found[]) {
+  const numbers = [...new Set(found.map(({ place }) => place.block))];
+  const heads = await Promise.all(numbers.map(blockCache.readHead));
+  return JSON.stringify(heads.flatMap((head) => (isProblem(head) ? [] : head.header)));
 }
 
 /** Those of the transactions whose envelopes can be read within the limits. */

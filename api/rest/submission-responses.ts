@@ -5,6 +5,7 @@
 
 import { unknownIndex } from '../../ledger/types.ts';
 import type {
+  AttachedJson,
   ItemJson,
   PlaceJson,
   TransactionJson,
@@ -45,6 +46,7 @@ export function singleResponse(
   block: PlaceJson | undefined,
   basePath: string,
   { wait, unknownOutcome }: Answering,
+  attached?: AttachedJson,
 ): HttpResponse | Problem {
   const { id, status } = result;
   if (isLate(result, wait))
@@ -54,7 +56,7 @@ export function singleResponse(
   const location = `${basePath}/transactions/${id}`;
   const headers: Record<string, string> = { location, ...noStore };
   if (status === 'certified') headers['link'] = `<${location}/receipt>; rel="receipt"`;
-  return jsonResponse(body, headers, httpStatus(result, wait));
+  return jsonResponse(attached ? { ...body, attached } : body, headers, httpStatus(result, wait));
 }
 
 /** For a list that succeeds or fails as a whole. It has one outcome for each entry. */

@@ -2,6 +2,7 @@
  * Reads the proofs of transactions, and verifies them. Calls that wait at the same time share one request and one
  * checkpoint. What that batch does not prove is asked for alone, which also gives the reason.
  */
+
 import { oncePerObject } from '../../base/per-object.ts';
 import { toHex } from '../../base/text.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
@@ -14,6 +15,7 @@ import { type Call, inParts, Joiner } from '../ask/joiner.ts';
 import { asBytes, type OrdererTurn, type Reader } from '../ask/reader.ts';
 import { rejectedResponse } from '../transport/request.ts';
 import { requireValid, verifyLogCheckpoint } from '../verify/log-checkpoints.ts';
+import { offeredHeadersOf } from './offered-headers.ts';
 
 /** A transaction of the current chain. Only this file makes one. `proof`: for `formatProof`. */
 export type ProvedEntry = {
@@ -83,11 +85,24 @@ export async function fetchProofs(
   ids: readonly string[],
   own?: readonly Uint8Array[],
 ): Promise<BatchResult[]> {
+  const headers = offeredHeadersOf(reader).areWanted ? '&headers=true' : '';
+  const path = `proofs?ids=${ids.join()}${own ? '&envelope=false' : headers}`;
+  const { body } = await reader.get(turn, path, { ...asBytes, bytesMax: proofBytesMax });
+  return verifyProofs(reader, turn, body, ids, own);
+}
+
+/** For a batch that the orderer of this turn has sent. The other arguments are those of `fetchProofs`. */
+export async function verifyProofs(
+  reader: Reader,
+  turn: OrdererTurn,
+  batch: Uint8Array,
+  ids: readonly string[],
+  own?: readonly Uint8Array[],
+): Promise<BatchResult[]> {
   const chain = reader.trustedChain;
   const { sha256 } = chain.trust.crypto;
-  const path = `proofs?ids=${ids.join()}${own ? '&envelope=false' : ''}`;
-  const { body } = await reader.get(turn, path, { ...asBytes, bytesMax: proofBytesMax });
-  const { checkpoint, hashes, items } = requireValid(() => parseBatch(body, ids.length));
+  const { checkpoint, hashes, headers, items } = requireValid(() => parseBatch(batch, ids.length));
+  offeredHeadersOf(reader).onBatch(turn.source, headers);
   const entries = items.filter((item) => typeof item !== 'string');
   if (entries.length === 0) return items as BatchResult[];
   const proved = await verifyLogCheckpoint(chain, checkpoint);

@@ -13,6 +13,7 @@ import { asBytes, type OrdererTurn, type Reader } from '../ask/reader.ts';
 import { findAgreed } from '../ask/rejections.ts';
 import type { VerifiedConfig } from '../light/configs.ts';
 import {
+  type Claimed,
   createProblemError,
   parseClaim,
   ResponseError,
@@ -20,6 +21,7 @@ import {
   UnsettledError,
 } from '../transport/request.ts';
 import type { VerifiedTransaction } from '../verify/chain-verifier.ts';
+import { offeredHeadersOf } from './offered-headers.ts';
 import { findProof } from './proofs.ts';
 import {
   blockNumberOf,
@@ -32,10 +34,17 @@ import {
 
 /** A verified header from this orderer. Whether it is the `latest` or the `oldest` one is not checked. */
 export async function readHeader(reader: Reader, turn: OrdererTurn, name: BlockName) {
+  const response = await reader.get(turn, `blocks/${encodeBlockName(name)}/header`);
+  return verifyHeader(reader, turn, parseClaim<HeaderJson>(response), name);
+}
+
+async function verifyHeader(
+  reader: Reader,
+  turn: OrdererTurn,
+  claim: Claimed<HeaderJson>,
+  name: BlockName,
+) {
   const chain = reader.trustedChain;
-  const claim = parseClaim<HeaderJson>(
-    await reader.get(turn, `blocks/${encodeBlockName(name)}/header`),
-  );
   const number = blockNumberOf(claim);
   // The header of a config block can be verified only together with its config.
   const header =
@@ -94,7 +103,10 @@ export async function placeOf(
   if (kept !== undefined && isOfProof(kept))
     return Object.assign({ number: kept.number, index }, kept);
   const header = await reader.askOne(async (turn) => {
-    const header = await readHeader(reader, turn, block);
+    const offered = offeredHeadersOf(reader).take(turn.source, block);
+    const header = await (offered
+      ? verifyHeader(reader, turn, offered, block)
+      : readHeader(reader, turn, block));
     if (isOfProof(header)) return header;
     throw rejectedResponse('unproven', `block ${block} is of another history than the proof`);
   });

@@ -3,9 +3,14 @@
  * is built from what a verified block, a proof or enough orderers confirm. If some have rejected it while another one may
  * have admitted it, its outcome is unknown.
  */
-import type { ItemJson, PlaceJson, ProblemJson } from '../../api/formats/json-types.ts';
+import type {
+  AttachedJson,
+  ItemJson,
+  PlaceJson,
+  ProblemJson,
+} from '../../api/formats/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
-import { toHex } from '../../base/text.ts';
+import { fromBase64, toHex } from '../../base/text.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { portableSha256 } from '../../ledger/portable-hashes.ts';
@@ -20,7 +25,20 @@ import type { IsEarlier } from '../verify/current-chain.ts';
 export type Result = Omit<ItemJson, 'index'>;
 
 /** What one orderer says about one envelope. `error`: its rejection of a request with only that envelope. */
-export type Claim = Claimed<Result> & { readonly status: number; readonly error?: ProblemError };
+export type Claim = Claimed<Result> & {
+  readonly status: number;
+  readonly error?: ProblemError;
+  readonly attached?: unknown;
+};
+
+/** What the orderer has attached to its claim, unverified. */
+export function attachmentOf(
+  { attached }: Claim,
+  kind: keyof AttachedJson,
+): Uint8Array | undefined {
+  const text: unknown = Object(attached)[kind];
+  return typeof text === 'string' ? fromBase64(text) : undefined;
+}
 
 export const unknownDetail =
   'an orderer may have accepted the transaction, and none has confirmed it';

@@ -7,7 +7,7 @@ import { batchProofsMax } from '../../proofs/proof-batch.ts';
 import { inParts } from '../ask/joiner.ts';
 import type { OrdererTurn, Reader } from '../ask/reader.ts';
 import { findAgreed } from '../ask/rejections.ts';
-import { fetchProofs } from '../read/proofs.ts';
+import { fetchProofs, verifyProofs } from '../read/proofs.ts';
 import { blockNumberOf, describePlace, requireIndex } from '../read/transaction-json.ts';
 import {
   hasProblem,
@@ -23,7 +23,7 @@ import {
 } from '../transport/request.ts';
 import { systemRuntime } from '../transport/system-runtime.ts';
 import type { ProvedBlock } from '../verify/current-chain.ts';
-import type { Claim, Item } from './item.ts';
+import { attachmentOf, type Claim, type Item } from './item.ts';
 
 export type SubmitOptions = {
   /** Default `certified`. `decided` waits for the certificate too, because nothing else proves a place. */
@@ -81,6 +81,14 @@ export class Submission {
 
   get #mayEndUncertified(): boolean {
     return this.#options.wait === 'admitted' || this.#isLate;
+  }
+
+  /** It saves a lone call the request that confirms its place. */
+  get #preference(): Record<string, string> {
+    const { chain } = this.#reader;
+    if (chain === undefined) return {};
+    const kind = this.#options.needsProofs && chain.mayHaveLog ? 'proof' : 'block';
+    return { prefer: `attach=${kind}` };
   }
 
   /** For a single item, which is a request of its own. Returns the error if it gets no result. */
@@ -147,7 +155,7 @@ export class Submission {
     const envelopes = items.map(({ envelope }) => envelope);
     const content = isList
       ? { type: 'application/vnd.verbatim.envelopes', body: encodeList(envelopes) }
-      : { type: 'application/octet-stream', body: envelopes[0]! };
+      : { type: 'application/octet-stream', body: envelopes[0]!, headers: this.#preference };
     const count = (change: number): void => {
       for (const item of items) item.unconfirmedCount += change;
     };
@@ -214,9 +222,13 @@ export class Submission {
   async #prove(turn: OrdererTurn, placed: readonly Placed[]): Promise<void> {
     if (!this.#reader.chain?.mayHaveLog) return;
     const accepted = placed.filter(({ claim }) => claim.status === 200).map(({ item }) => item);
+    const attached = placed.length === 1 && attachmentOf(placed[0]!.claim, 'proof');
     const provePart = async (items: readonly Item[]): Promise<void> => {
       const [ids, envelopes] = [items.map(({ id }) => id), items.map(({ envelope }) => envelope)];
-      const results = await fetchProofs(this.#reader, turn, ids, envelopes).catch(() => []);
+      const proving = attached
+        ? verifyProofs(this.#reader, turn, attached, ids, envelopes)
+        : fetchProofs(this.#reader, turn, ids, envelopes);
+      const results = await proving.catch(() => []);
       for (const [row, proved] of results.entries()) {
         if (typeof proved === 'string') continue;
         const item = items[row]!;
@@ -240,8 +252,12 @@ export class Submission {
     const open = placed.filter(({ item }) => item.result?.status !== 200);
     try {
       for (const { item, claim, number } of open.sort((a, b) => b.number - a.number)) {
-        if (Number(block?.header.number) !== number)
-          block = await chain.readBlock(turn, blockNumberOf(claim.block));
+        if (Number(block?.header.number) !== number) {
+          const attached = attachmentOf(claim, 'block');
+          block = await (attached
+            ? chain.verifyBlock(blockNumberOf(claim.block), attached)
+            : chain.readBlock(turn, blockNumberOf(claim.block)));
+        }
         const { index: named } = Object(claim.block);
         const claimed = typeof named === 'number' ? block!.envelopes[named] : undefined;
         const isSame = claimed !== undefined && equalBytes(claimed, item.envelope);

@@ -136,3 +136,21 @@ t.test('proofs route: proves nothing without a log, and needs the right to read'
     [200, 403, 403, 401],
   );
 });
+
+t.test('attachment: goes only to a client that asks for it, and may read', async (t) => {
+  const { url } = await startGuardedApi(t, { writers: [writer.creator] });
+  const post = async (token: string | undefined, prefer: object) => {
+    const headers = { 'content-type': 'application/octet-stream', ...bearer(token), ...prefer };
+    const body = writer.envelope('a');
+    const response = await fetch(`${url}/v1/transactions`, { method: 'POST', headers, body });
+    const { attached = {} } = (await response.json()) as { attached?: object };
+    return [response.status, ...Object.keys(attached)];
+  };
+  for (const kind of ['block', 'proof']) {
+    const prefer = { prefer: `attach=${kind}` };
+    t.strictSame(await post('reader', prefer), [200, kind]);
+    t.strictSame(await post(undefined, prefer), [200]);
+  }
+  t.strictSame(await post('reader', {}), [200]);
+  t.strictSame(await post('reader', { prefer: 'respond-async' }), [200]);
+});

@@ -121,7 +121,7 @@ t.test(
         const found = items.filter((each) => typeof each !== 'string');
         return openBatch(crypto.sha256, found, hashes, parseCheckpoint(checkpoint));
       };
-      const bytes = encodeBatch({ ...proved, items });
+      const bytes = encodeBatch({ ...proved, headers: '', items });
       const found = open(bytes).map((path, row) => {
         const proof = formatProof(
           { ...proved, ...items[row]!, path },

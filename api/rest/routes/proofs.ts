@@ -74,6 +74,11 @@ export async function proofRoutes(app: App): Promise<void> {
           ...matching(`^[0-9a-f]{64}(,[0-9a-f]{64}){0,${batchProofsMax - 1}}$`),
         }),
         envelope: enumParameter('`false`: without the envelopes', ['true', 'false'], 'true'),
+        headers: enumParameter(
+          '`true`: with the headers of their blocks',
+          ['true', 'false'],
+          'false',
+        ),
       }),
       response: returns(octetStreamType),
     },
@@ -81,7 +86,10 @@ export async function proofRoutes(app: App): Promise<void> {
       const ids = query.ids?.split(',');
       if (ids === undefined || new Set(ids).size < ids.length)
         return schemaProblem('ids', 'must have one or more different IDs');
-      const batch = await readProofBatch(channel, ids, query.envelope === 'true');
+      const batch = await readProofBatch(channel, ids, {
+        hasEnvelopes: query.envelope === 'true',
+        hasHeaders: query.headers === 'true',
+      });
       return httpResponse(octetStreamType, encodeBatch(batch), noStore);
     },
   });

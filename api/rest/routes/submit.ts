@@ -16,6 +16,7 @@ import type { Api, App } from '../context.ts';
 import { parseIdempotencyKey } from '../idempotency.ts';
 import { waitForCertifiedBlocks } from '../read-waits.ts';
 import { type BodyForm, readSubmission, unsplitProblem } from '../submission.ts';
+import { readAttachment } from '../submission-attachment.ts';
 import {
   type Answering,
   envelopeListResponse,
@@ -121,7 +122,7 @@ const answeringOf = ({ query: { wait, results } }: SubmitHead): Answering => ({
 /** This function is not `async`, so that it does not keep the list and the body in memory while the client waits. */
 function submitList(
   head: SubmitHead,
-  { channel, socket, getSignal }: SubmitRequest,
+  { channel, client, socket, getSignal }: SubmitRequest,
   list: Uint8Array,
   isSingle: boolean,
 ): Promise<HttpResponse | Problem> {
@@ -139,7 +140,7 @@ function submitList(
     if (result.admittedCount > 0) keepConnection(socket);
     if (!isSingle) return envelopeListResponse(result, answeringOf(head));
     const outcome = outcomeOf(result.item(0), port.envelopeBytesMax);
-    return describeSingle(outcome, head, { channel, getSignal });
+    return describeSingle(outcome, head, { channel, client, getSignal });
   });
 }
 
@@ -147,14 +148,19 @@ function submitList(
 async function describeSingle(
   outcome: Outcome,
   head: SubmitHead,
-  { channel, getSignal }: Pick<SubmitRequest, 'channel' | 'getSignal'>,
+  { channel, client, getSignal }: Pick<SubmitRequest, 'channel' | 'client' | 'getSignal'>,
 ): Promise<HttpResponse | Problem> {
   if (isProblem(outcome)) return outcome;
-  const { status, place, block } = outcome;
+  const { id, status, place, block } = outcome;
   let described = place && (block ? placeInSummary(block, place.index) : placeJson(place));
   if (place !== undefined && status === 'certified' && block === undefined) {
     await waitForCertifiedBlocks(channel, getSignal);
     described = await channel.blockCache.readPlace(place);
   }
-  return singleResponse(outcome, described, head.location.basePath, answeringOf(head));
+  const { prefer } = head.headers;
+  const attached =
+    prefer && place && status === 'certified' && client.roles.has('reader')
+      ? await readAttachment(channel, prefer, { id, block: place.block }, getSignal)
+      : undefined;
+  return singleResponse(outcome, described, head.location.basePath, answeringOf(head), attached);
 }

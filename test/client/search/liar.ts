@@ -119,6 +119,13 @@ export class Liar {
           : placed(json as object, 'certified'),
       };
     }
+    const prefer = request.headers['prefer'];
+    if (prefer !== undefined && reply.status === 200 && draw('another attachment', 0.5)) {
+      const { transactions } = view.chain();
+      const named = transactions.find(({ block }) => block === Object(reply.json).block);
+      const attached = await view.chain().attachment(named ?? random.pick(transactions), prefer);
+      reply = { ...reply, json: { ...Object(reply.json), attached } };
+    }
     if (draw('a refusal', 0.15)) {
       const [status, code] = random.pick(refusals);
       const isList = Array.isArray(reply.json) && request.body !== undefined;

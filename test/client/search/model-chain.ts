@@ -138,7 +138,11 @@ export class ModelChain {
   }
 
   /** Undefined stands for an ID that the orderer does not know. */
-  async proofBatch(found: readonly (ModelTransaction | undefined)[], hasEnvelopes: boolean) {
+  async proofBatch(
+    found: readonly (ModelTransaction | undefined)[],
+    hasEnvelopes: boolean,
+    hasHeaders = false,
+  ) {
     const [entries, ids] = [this.#entries, this.transactions.map(({ id }) => id)];
     const items = found.map((each): ProofBatch['items'][number] => {
       if (each === undefined) return 'unknown';
@@ -148,7 +152,16 @@ export class ModelChain {
     });
     const indexes = items.flatMap((item) => (typeof item === 'string' ? [] : item.index));
     const hashes = await this.#tree(entries.length).siblingHashes(indexes);
-    return encodeBatch({ checkpoint: await this.checkpoint(), hashes, items });
+    const jsons = found.flatMap((each) => (each ? this.blocks[each.number]!.json : []));
+    const headers = hasHeaders ? JSON.stringify(jsons) : '';
+    return encodeBatch({ checkpoint: await this.checkpoint(), hashes, headers, items });
+  }
+
+  /** The member `attached` for this value of the header `Prefer`. */
+  async attachment(found: ModelTransaction, prefer: string) {
+    return prefer === 'attach=proof'
+      ? { proof: toBase64(await this.proofBatch([found], false)) }
+      : { block: toBase64(this.blocks[found.number]!.bytes) };
   }
 
   async proof({ id, envelope }: ModelTransaction): Promise<string> {

@@ -124,7 +124,8 @@ export async function answer(view: View, request: ModelRequest): Promise<Reply> 
   if (route === 'proofs') {
     const found = query['ids']!.split(',').map((id) => chain.find(id));
     const kept = found.map((each) => (each && each.number >= view.oldest ? each : undefined));
-    return { status: 200, bytes: await chain.proofBatch(kept, query['envelope'] !== 'false') };
+    const [hasEnvelopes, hasHeaders] = [query['envelope'] !== 'false', query['headers'] === 'true'];
+    return { status: 200, bytes: await chain.proofBatch(kept, hasEnvelopes, hasHeaders) };
   }
   if (path === 'transactions') return list(view, request);
   if (route === 'transactions') {
@@ -263,8 +264,18 @@ async function submit(view: View, { query, headers, body, sleep }: ModelRequest)
     });
   if (isList) return ok(items);
   const { index, status, ...members } = items[0]!;
-  if (!('problem' in members))
-    return { status, json: { ...members, status: status === 200 ? 'certified' : 'admitted' } };
+  if (!('problem' in members)) {
+    const [found, prefer] = [view.chain().find(members.id), headers['prefer']];
+    const mayRead = !(view.refusesReads && headers['authorization'] === 'Bearer writer');
+    // An orderer may ignore the preference, and those with an even number do.
+    const isAttached = status === 200 && prefer && mayRead && view.id % 2 === 1;
+    const attached =
+      isAttached && found!.number >= view.oldest
+        ? await view.chain().attachment(found!, prefer)
+        : undefined;
+    const stage = status === 200 ? 'certified' : 'admitted';
+    return { status, json: { ...members, status: stage, attached } };
+  }
   const { problem: refusal, ...others } = members;
   return problem(status, refusal.code, others);
 }

@@ -30,7 +30,12 @@ const proof = formatProof(parts, envelope);
 
 const texts = [proof, parts.checkpoint, group.policy, 'entries/x001/067.p/17'];
 const frames = [
-  encodeBatch({ ...parts, hashes, items: ['unknown', { ...parts, envelope }, 'unproved'] }),
+  encodeBatch({
+    ...parts,
+    hashes,
+    headers: '[]',
+    items: ['unknown', { ...parts, envelope }, 'unproved'],
+  }),
   encodeMessage({ kind: 'proof-request', height: 7, to: 9 }),
   encodeMessage({ kind: 'proven-start', start: startOf(new Uint8Array(32), 7), ...parts }),
   encodeMessage({ kind: 'cosignature', height: 7, signature: new Uint8Array(64) }),
