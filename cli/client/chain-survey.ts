@@ -21,7 +21,14 @@ import { blockFile, findFabricBase, restUrl } from '../network/fabric-files.ts';
 import { watchStarts } from '../network/health.ts';
 import { inChannelOf, networkHome } from '../network/home.ts';
 import { advanceOwnAnchor, ownAnchorFile, readAnchorFile, trustedBytes } from './anchors.ts';
-import { asksMembers, findMemberUrls, parseUrl, unconfirmedFailure } from './connection.ts';
+import {
+  asksMembers,
+  channelOfUrl,
+  findMemberUrls,
+  networkUrls,
+  parseUrl,
+  unconfirmedFailure,
+} from './connection.ts';
 import { findListedMembers, findResponders } from './responders.ts';
 import { findRoot, refuseOtherChain } from './trusted-root.ts';
 
@@ -98,7 +105,12 @@ export async function addMemberUrls(
 ): Promise<string[]> {
   // A single URL stands for no member: it may pass on the answer of one, so that this one is not asked.
   const asked = new Set(urls).size > 1 ? answers.map(({ id }) => id) : [];
-  const known = [...urls, ...(config.kind === 'fabric' ? findFabricUrls(config) : [])];
+  // With `--from`, the survey has only that orderer, although this machine may know the others.
+  const usual = (attempt(networkUrls) ?? [])
+    .map((url) => inChannelOf(urls[0]!, url))
+    .filter((url) => channelOfUrl(url) === channelOfUrl(urls[0]!));
+  const ofFabric = config.kind === 'fabric' ? findFabricUrls(config) : [];
+  const known = [...new Set([...urls, ...usual, ...ofFabric])];
   const found = await findResponders(known, config, config.settings.hardened, timeoutMs);
   const isAuditor = found.length === 0 && answers.length > 0;
   const members = isAuditor ? await findListedMembers(urls[0]!, config, timeoutMs) : found;
