@@ -173,7 +173,7 @@ t.test('get transactions: prints JSON data as it was submitted', async (t) => {
 t.test('get receipt: a receipt that is larger than a pipe arrives whole', async (t) => {
   const { channel, environment } = await startOrderer(t);
   const envelope = new Writer().envelope('x'.repeat(300_000));
-  channel.extend(envelope);
+  channel.extend(envelope, new Writer().envelope('other'));
   // The reader begins only after the warning, which the command prints last.
   const words = [commandLine, 'get', 'receipt', transactionIdOf(envelope)];
   const child = spawn(process.execPath, words, { env: { ...process.env, ...environment } });
