@@ -61,7 +61,7 @@ export const submitTransactions: Handler<SubmitHead['query']> = async (request, 
 
   const deadlineMs = performance.now() + 1000 * timeoutSeconds;
   const remainingMs = (): number => Math.max(0, deadlineMs - performance.now());
-  const scope = { channel: client, client: undefined };
+  const scope = { channel: request.server.api, client: undefined };
   const outcomes = await submitDistinct(sha256, entries, scope, async (distinct, busy) => {
     const envelopes: Uint8Array[] = [];
     const pace = createPacer();
