@@ -20,16 +20,9 @@ import { findEnvelopes } from '../../client/read/find-envelopes.ts';
 import { decodeEnvelope, isSignedByCreator } from '../../client/sign/create-envelope.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
-import {
-  computeEnvelopeId,
-  encodeList,
-  isConfigEnvelope,
-  validateEnvelope,
-} from '../../ledger/envelope.ts';
-import { validationCodes } from '../../ledger/envelope-rule.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { rejectionCodes } from '../../orderer/admission/admit-rows.ts';
-import { createRejectionDescriber } from '../../orderer/api-adapter/rejection-details.ts';
+import { findRefusal } from './channel-rules.ts';
 import { type Context, problemOfRejection } from './handler.ts';
 
 const { sha256 } = fastestCrypto;
@@ -118,28 +111,19 @@ function findConflict({ bytes, isSigned }: Entry, first: Uint8Array): Problem | 
   return problem('identity-conflict', detail, { id });
 }
 
-/** Only the orderers can judge a config envelope, and the policies of a Fabric channel. */
 function findDefect(
   { isSigned }: Entry,
   envelope: Uint8Array,
   config: ChannelConfig,
 ): Problem | undefined {
-  const { channel, settings } = config;
-  const { envelopeBytesMax } = settings;
-  const writers = settings.writers === 'anyone' ? 'anyone' : config.writers;
-  const verdict = validateEnvelope(envelope, { channel, envelopeBytesMax, writers });
-  if (verdict === validationCodes.tooLarge && !isSigned)
-    return tooLargeProblem(envelope.length, envelopeBytesMax);
-  if (verdict === validationCodes.wrongType && isConfigEnvelope(envelope)) return undefined;
-  const needsSignature = isSigned && (writers !== 'anyone' || config.kind === 'fabric');
-  const isValid = verdict === validationCodes.valid;
-  if (isValid && (!needsSignature || isSignedByCreator(fastestCrypto, envelope))) return undefined;
-
-  const code = isValid ? 'bad-signature' : rejectionCodes[verdict];
+  const refusal = findRefusal(config, envelope, !isSigned);
+  if (refusal === undefined) return undefined;
+  const { code, detail } = refusal;
+  const { envelopeBytesMax } = config.settings;
+  if (!isSigned)
+    return code === 'too-large'
+      ? tooLargeProblem(envelope.length, envelopeBytesMax)
+      : problemOfRejection(code, detail);
   const id = code === 'bad-envelope' ? undefined : toHex(computeEnvelopeId(sha256, envelope));
-  const describe = createRejectionDescriber(encodeList([envelope]), config, sha256);
-  const { detail } = describe(0, { id, code, why: undefined });
-  return isSigned
-    ? rejectionProblem({ kind: 'rejected', id, code, detail }, envelopeBytesMax)
-    : problemOfRejection(code, detail);
+  return rejectionProblem({ kind: 'rejected', id, code, detail }, envelopeBytesMax);
 }

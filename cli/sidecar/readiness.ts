@@ -6,12 +6,9 @@ import { withTimeout } from '../../base/signals.ts';
 import { type Client, readerOf } from '../../client/client.ts';
 import { readLatestHeader } from '../../client/read/chain-ends.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
-import { creatorOf, payloadOf } from '../../ledger/envelope.ts';
-import { readFabricConfig } from '../../ledger/fabric/config.ts';
-import { empty, equalBytes } from '../../ledger/protobuf.ts';
-import { findKeyByPolicy } from '../../orderer/verification/signature-check.ts';
+import { empty } from '../../ledger/protobuf.ts';
 import type { WriterSigner } from '../client/envelopes.ts';
+import { findRefusal } from './channel-rules.ts';
 import { problemOf } from './handler.ts';
 
 /** `problem`: that of the check that fails. */
@@ -37,15 +34,20 @@ export async function checkReadiness(
     const orderers = passed(`block ${number} is the newest`);
     if (sign === undefined) return { checks: { orderers } };
     const config = await reader.trustedChain.withConfigs(async ({ configs }) => configs.at(-1)!);
-    if (isWriter(config, sign))
-      return { checks: { orderers, writer: passed('the key may write') } };
-    const detail = `The key of the sidecar is no writer of the channel, with the MSP id "${sign.identity.msp}". Have it listed, or start a sidecar that only reads with --read-only.`;
-    const refusal = problem('sidecar-refused', detail);
+    const refusal = checkKey(config, sign);
+    if (refusal === undefined) return { checks: { orderers, writer: passed('the key may write') } };
     return { checks: { orderers, writer: failed(refusal) }, problem: refusal };
   } catch (error) {
     const reason = describe(error);
     return { checks: { orderers: failed(reason) }, problem: reason };
   }
+}
+
+function checkKey(config: ChannelConfig, sign: WriterSigner): Problem | undefined {
+  const refusal = findRefusal(config, sign(empty), true);
+  if (refusal === undefined) return undefined;
+  const detail = `The key of the sidecar is no writer of the channel, with the MSP id "${sign.identity.msp}". ${refusal.detail} A sidecar that only reads needs --read-only.`;
+  return problem('sidecar-refused', detail);
 }
 
 function describe(error: unknown): Problem {
@@ -57,16 +59,4 @@ function describe(error: unknown): Problem {
       `Too few orderers confirm the newest block: ${messageOf(error)}.`,
     );
   }
-}
-
-function isWriter(config: ChannelConfig, sign: WriterSigner): boolean {
-  const payload = payloadOf(sign(empty));
-  if (config.kind === 'fabric') {
-    const fabric = readFabricConfig(fastestCrypto, config.channel, config.fabricConfig);
-    return findKeyByPolicy(fabric)(payload, -1) !== false;
-  }
-  const creator = creatorOf(payload)!;
-  return (
-    config.settings.writers === 'anyone' || config.writers.some((each) => equalBytes(each, creator))
-  );
 }
