@@ -1,10 +1,13 @@
 /** Checks whether the sidecar can do its job now: read the newest block, and write. */
 import type { HealthJson } from '../../api/formats/json-types.ts';
 import { type Problem, problem } from '../../api/http/errors.ts';
+import { octetStreamType } from '../../api/http/media-types.ts';
 import { messageOf } from '../../base/attempt.ts';
 import { withTimeout } from '../../base/signals.ts';
+import type { OrdererTurn, Reader } from '../../client/ask/reader.ts';
 import { type Client, readerOf } from '../../client/client.ts';
 import { readLatestHeader } from '../../client/read/chain-ends.ts';
+import { isAccessDenied, onProblem } from '../../client/transport/request.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import type { WriterSigner } from '../client/envelopes.ts';
@@ -34,7 +37,7 @@ export async function checkReadiness(
     const orderers = passed(`block ${number} is the newest`);
     if (sign === undefined) return { checks: { orderers } };
     const config = await reader.trustedChain.withConfigs(async ({ configs }) => configs.at(-1)!);
-    const refusal = checkKey(config, sign);
+    const refusal = checkKey(config, sign) ?? (await checkRole(reader, config, closed));
     if (refusal === undefined) return { checks: { orderers, writer: passed('the key may write') } };
     return { checks: { orderers, writer: failed(refusal) }, problem: refusal };
   } catch (error) {
@@ -48,6 +51,23 @@ function checkKey(config: ChannelConfig, sign: WriterSigner): Problem | undefine
   if (refusal === undefined) return undefined;
   const detail = `The key of the sidecar is no writer of the channel, with the MSP id "${sign.identity.msp}". ${refusal.detail} A sidecar that only reads needs --read-only.`;
   return problem('sidecar-refused', detail);
+}
+
+/**
+ * Where no signature proves a writer, its credentials need the role. Orderers check that before the body, so an empty one
+ * shows it, and orders nothing.
+ */
+async function checkRole(reader: Reader, { settings }: ChannelConfig, closed: AbortSignal) {
+  if (settings.writers !== 'anyone') return undefined;
+  const content = { type: octetStreamType, body: empty };
+  const submit = (turn: OrdererTurn) =>
+    reader.get(turn, 'transactions', content).catch(onProblem({ 'malformed-body': undefined }));
+  return withTimeout(closed, timeoutMs, (signal) =>
+    reader.askOne(submit, { retryMs: () => 0, signal }),
+  ).then(
+    () => undefined,
+    (error) => (isAccessDenied(error) ? problemOf(error) : undefined),
+  );
 }
 
 function describe(error: unknown): Problem {
