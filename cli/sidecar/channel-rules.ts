@@ -4,7 +4,6 @@ import { oncePerObject } from '../../base/per-object.ts';
 import { isSignedByCreator } from '../../client/sign/create-envelope.ts';
 import { createClientRules } from '../../fabric/channels/client-rules.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import {
   encodeList,
   isConfigEnvelope,
@@ -17,6 +16,7 @@ import { rejectionCodes } from '../../orderer/admission/admit-rows.ts';
 import { createRejectionDescriber } from '../../orderer/api-adapter/rejection-details.ts';
 import { envelopeRuleOf } from '../../orderer/epoch/epoch.ts';
 import { findKeyByPolicy } from '../../orderer/verification/signature-check.ts';
+import { sidecarCrypto as crypto } from './crypto.ts';
 
 type Refusal = { readonly code: RejectionCode; readonly detail: string };
 

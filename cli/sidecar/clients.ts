@@ -1,10 +1,10 @@
 /** Gives the sidecar its client, and a new one when a renewed pass names other addresses of orderers. */
 import { Client } from '../../client/client.ts';
 import { descendsFrom, rootOf } from '../../client/light/configs.ts';
-import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { findPass, trustedBytes } from '../client/anchors.ts';
 import { ordererUrls } from '../client/connection.ts';
 import { printRestart } from '../terminal/output.ts';
+import { sidecarCrypto as crypto } from './crypto.ts';
 import type { Log } from './outage-log.ts';
 
 /** An application soon learns that too few orderers answer, and decides itself how long it goes on. */
