@@ -1,15 +1,8 @@
-/**
- * Signs the data of a request with the application's key, and submits it. The nonce of an entry follows from its
- * idempotency key, so a repeat has the ID of the first transaction at every orderer, and is ordered once. Every list
- * succeeds or fails as a whole.
- */
-import { writerNonceOf } from '../../api/formats/idempotency-keys.ts';
 import type { ItemJson, PlaceJson, TransactionJson } from '../../api/formats/json-types.ts';
 import { isProblem, type Problem, problem } from '../../api/http/errors.ts';
 import { readSubmitHead, type SubmitHead } from '../../api/rest/routes/submit.ts';
 import { readSubmission, type Submission, unsplitProblem } from '../../api/rest/submission.ts';
 import { type Entry, keyConflictProblem } from '../../api/rest/submission-entries.ts';
-import { createPacer, signingCost } from '../../api/rest/submission-pace.ts';
 import { submitDistinct } from '../../api/rest/submission-repeats.ts';
 import {
   type Accepted,
@@ -21,8 +14,8 @@ import { toHex } from '../../base/text.ts';
 import { hasUnknownOutcome, ProblemError } from '../../client/transport/request.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { computeEnvelopeId, splitList } from '../../ledger/envelope.ts';
-import { type Context, type Handler, knownCode, problemOf, problemOfRejection } from './handler.ts';
-import { judgeList, unknownOutcome } from './list-judgement.ts';
+import { type Handler, knownCode, problemOf, problemOfRejection } from './handler.ts';
+import { judgeList, toEnvelope, unknownOutcome } from './list-judgement.ts';
 
 const { sha256 } = fastestCrypto;
 
@@ -63,22 +56,14 @@ export const submitTransactions: Handler<SubmitHead['query']> = async (request, 
   const remainingMs = (): number => Math.max(0, deadlineMs - performance.now());
   const scope = { channel: request.server.api, client: undefined };
   const outcomes = await submitDistinct(sha256, entries, scope, async (distinct, busy) => {
-    const envelopes: Uint8Array[] = [];
-    const pace = createPacer();
-    for (const entry of distinct) {
-      signal.throwIfAborted();
-      envelopes.push(toEnvelope(entry, context));
-      await pace(entry.isSigned ? 0 : signingCost + entry.bytes.length);
-    }
-    const firsts = await judgeList(distinct, envelopes, context, remainingMs());
-    if (isProblem(firsts)) return firsts;
+    const judged = await judgeList(distinct, context, remainingMs());
+    if (isProblem(judged)) return judged;
     if (busy !== undefined) return busy;
-    // The ordered envelope of a repeat gets its place at once. One that is signed again would be compared once more.
-    const list = envelopes.map((envelope, row) => firsts.get(row) ?? envelope);
+    const { envelopes, repeats } = judged;
     const timeoutSeconds = Math.ceil(remainingMs() / 1000);
-    const items = await client.submitList(list, { ...options, timeoutSeconds });
+    const items = await client.submitList(envelopes, { ...options, timeoutSeconds });
     return items.map((item, row) =>
-      itemOutcome(firsts.has(row) ? { ...item, duplicate: true } : item, distinct[row]!),
+      itemOutcome(repeats.has(row) ? { ...item, duplicate: true } : item, distinct[row]!),
     );
   });
   return isProblem(outcomes) ? outcomes : wholeListResponse(entries, outcomes, answering);
@@ -92,9 +77,6 @@ function entriesOf(submission: Submission): readonly Entry[] | undefined {
     return { bytes, isSigned: true, key: undefined, origin };
   });
 }
-
-const toEnvelope = ({ bytes, isSigned, key }: Entry, { sign }: Context): Uint8Array =>
-  isSigned ? bytes : sign(bytes, key && writerNonceOf(sha256, key.text, key.index));
 
 function toAccepted(
   id: string,
