@@ -137,8 +137,11 @@ export const listTransactions: Handler<Range & Filter & { index?: number }> = as
     return schemaProblem('index', 'requires the number of a block as `from`');
   const step = stepOf(query.order);
   const scan = new TransactionScan(fastestCrypto.sha256, { ...query, hasPlace: true, step });
+  // One more shows that there is a next page.
+  const wantedCount = query.limit + 1 + (step > 0 ? (query.index ?? 0) : 0);
+  const range = { ...query, signal, wantedCount };
   async function* list() {
-    for await (const { header, envelopes } of listLinkedBlocks(reader, { ...query, signal })) {
+    for await (const { header, envelopes } of listLinkedBlocks(reader, range)) {
       const block = { head: { header }, envelopes };
       const [from, count] = [Number(header.number), envelopes.length];
       const given = `${from}` === query.from ? query.index : undefined;

@@ -106,8 +106,11 @@ export async function* listTransactions(reader: Reader, query: TransactionQuery)
   }
 }
 
+/** `wantedCount`: after about this many transactions, the caller stops. */
+type RangeQuery = TransactionQuery & { readonly wantedCount?: number };
+
 /** Yields the blocks of the range that may have matches. */
-export const listLinkedBlocks = (reader: Reader, query: TransactionQuery) =>
+export const listLinkedBlocks = (reader: Reader, query: RangeQuery) =>
   listRange(reader, query, (turn, from, count) => readLinkedBlocks(reader, turn, from, count));
 
 /** The same with their certificates. */
@@ -118,7 +121,7 @@ export const listBlocks = (reader: Reader, query: TransactionQuery) =>
 
 async function* listRange<Block extends LinkedBlock>(
   reader: Reader,
-  query: TransactionQuery,
+  query: RangeQuery,
   read: ReadBlocks<Block>,
 ) {
   const { from, until } = query;
@@ -227,11 +230,12 @@ async function searchBlocks(reader: Reader, query: TransactionQuery, { first, la
 /** Requests more and more blocks at a time, because the application may want only the first transactions. */
 async function* readRun<Block extends LinkedBlock>(
   reader: Reader,
-  query: TransactionQuery,
+  query: RangeQuery,
   { first, last }: Run,
   read: ReadBlocks<Block>,
 ): AsyncGenerator<Block> {
   const step = stepOf(query);
+  let transactionCount = 0;
   for (let next = first, count = 1; step * (last - next) >= 0;) {
     count = Math.min(count, blocksPerRequestMax, step * (last - next) + 1);
     const [from, countMax] = [step > 0 ? next : next - count + 1, count];
@@ -249,5 +253,12 @@ async function* readRun<Block extends LinkedBlock>(
     if (step < 0 && !isWhole) continue;
     yield* step > 0 ? blocks : blocks.toReversed();
     next += step * blocks.length;
+    for (const { envelopes } of blocks) transactionCount += envelopes.length;
+    const missingShare = (query.wantedCount ?? 0) / Math.max(1, transactionCount) - 1;
+    if (!isWhole || missingShare <= 0) continue;
+    // The blocks so far tell how many are missing. A quarter more mostly saves a request for the last few.
+    const missingBlocks = 1.25 * missingShare * step * (next - first);
+    const growthMax = Math.min(16, Math.max(1, growingBytesMax / bytes));
+    count = Math.ceil(Math.min(missingBlocks, growthMax * blocks.length));
   }
 }
