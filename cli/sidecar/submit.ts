@@ -1,3 +1,8 @@
+/**
+ * Signs the data of a request with the application's key, and submits it. The nonce of an entry follows from its
+ * idempotency key, so a repeat has the ID of the first transaction at every orderer, and is ordered once. Every list
+ * succeeds or fails as a whole.
+ */
 import type { ItemJson, PlaceJson, TransactionJson } from '../../api/formats/json-types.ts';
 import { isProblem, type Problem, problem } from '../../api/http/errors.ts';
 import { readSubmitHead, type SubmitHead } from '../../api/rest/routes/submit.ts';
