@@ -58,11 +58,21 @@ function send(
     const host = hostname.startsWith('[') ? hostname.slice(1, -1) : hostname;
     const outgoing = request({ host, port, path: pathname + search, method, headers, ...options });
     // Node's option `signal` takes ten times as long.
-    const onAbort = (): void => void outgoing.destroy();
+    const onAbort = (): void => {
+      outgoing.destroy();
+      // A request that still waits for its connection reports nothing until it has one.
+      reject(signal!.reason);
+    };
+    // Without this listener, Node closes the connection, and reports neither a response nor an error.
+    const onUpgrade = (_: unknown, socket: Socket): void => {
+      socket.destroy();
+      reject(failureOf(new Error('the server has switched to another protocol')));
+    };
     signal?.addEventListener('abort', onAbort);
     outgoing
       .on('close', () => signal?.removeEventListener('abort', onAbort))
       .on('error', (error) => reject(failureOf(error)))
+      .on('upgrade', onUpgrade)
       .on('response', (message) => resolve(toReply(message, failureOf)))
       .end(body);
   });

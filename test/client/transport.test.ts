@@ -1,0 +1,44 @@
+/** A request ends, and keeps its rules, whatever the server at its URL does. */
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import t, { type Test } from 'tap';
+import { createFetch } from '../../client/transport/credentials.ts';
+import { mayBeAccepted } from '../../client/transport/request.ts';
+
+/** Gives each request this response, or none. */
+async function startServer(t: Test, response?: string) {
+  const [sockets, requests]: [Socket[], string[]] = [[], []];
+  const server = createServer((socket) => {
+    sockets.push(socket);
+    socket.on('error', () => {});
+    socket.on('data', (data) => {
+      requests.push(`${data}`);
+      if (response !== undefined) socket.write(response);
+    });
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.teardown(() => {
+    for (const socket of sockets) socket.destroy();
+    server.close();
+  });
+  return { server, requests, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+}
+
+t.test('transport: a switch of protocols is a failed request', async (t) => {
+  const head = 'HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n';
+  const { url } = await startServer(t, head);
+  const error = await createFetch({})(url, {}).catch((error) => error);
+  t.strictSame([error.name, mayBeAccepted(error)], ['TypeError', true]);
+});
+
+t.test('transport: a signal ends a request whose key connection is not open yet', async (t) => {
+  const { server, url } = await startServer(t);
+  const stop = new AbortController();
+  const connected = once(server, 'connection');
+  const sent = createFetch({ token: 'vbk_a' })(url, { signal: stop.signal });
+  await connected;
+  const failure = sent.catch((error) => error);
+  stop.abort('enough');
+  const next = new Promise((resolve) => setImmediate(resolve, 'still waiting'));
+  t.equal(await Promise.race([failure, next]), 'enough');
+});
