@@ -37,7 +37,8 @@ export function createFetch(credentials: Credentials): Fetch {
 /** Only a `fetch` that the application has written gets a key token as text, because that may have to pass a proxy. */
 export function addToken(token: string, own: Fetch | undefined): Fetch {
   const credentials = own ? credentialsByFetch.get(own) : {};
-  return credentials ? createFetch({ token, ...credentials }) : withToken(token, own!);
+  if (credentials === undefined) return withToken(token, own!);
+  return createFetch({ ...credentials, token: credentials.token ?? token });
 }
 
 /** It sends a `token` as text, whatever its kind is. */

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
+import { Client } from '../../client/client.ts';
 import { createFetch } from '../../client/transport/credentials.ts';
 import { mayBeAccepted } from '../../client/transport/request.ts';
 
@@ -24,6 +25,9 @@ async function startServer(t: Test, response?: string) {
   return { server, requests, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
 
+const emptyObject =
+  'HTTP/1.1 200 OK\r\ncontent-type: application/json\r\ncontent-length: 2\r\n\r\n{}';
+
 t.test('transport: a switch of protocols is a failed request', async (t) => {
   const head = 'HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n';
   const { url } = await startServer(t, head);
@@ -41,4 +45,11 @@ t.test('transport: a signal ends a request whose key connection is not open yet'
   stop.abort('enough');
   const next = new Promise((resolve) => setImmediate(resolve, 'still waiting'));
   t.equal(await Promise.race([failure, next]), 'enough');
+});
+
+t.test('transport: the option token holds for a `createFetch` without one', async (t) => {
+  const { url, requests } = await startServer(t, emptyObject);
+  const fetch = createFetch({ token: undefined });
+  await new Client({ orderers: [url], token: 'secret', fetch }).cluster();
+  t.match(requests[0], /^authorization: Bearer secret/im);
 });
