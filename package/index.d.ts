@@ -457,6 +457,7 @@ type FetchInit = {
     readonly headers?: Readonly<Record<string, string>>;
     readonly body?: Uint8Array;
     readonly signal?: AbortSignal;
+    readonly redirect?: 'manual';
 };
 
 /** Every `Response` is one. */

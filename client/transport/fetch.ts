@@ -5,6 +5,7 @@ export type FetchInit = {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
   readonly signal?: AbortSignal;
+  readonly redirect?: 'manual';
 };
 
 /** `value` is undefined at the end. */

@@ -1,8 +1,6 @@
 /**
  * `fetch` on Node's HTTP client. Node's own `fetch` takes three times the CPU time for a request, and cannot be given a
- * CA or a key without a second copy of its library.
- *
- * No redirect is followed: a faulty orderer could otherwise choose the requests that another server gets.
+ * CA or a key without a second copy of its library. It follows no redirect.
  */
 import type { IncomingMessage, RequestOptions } from 'node:http';
 import { request as httpsRequest, Agent as TlsAgent } from 'node:https';

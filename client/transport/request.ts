@@ -117,7 +117,15 @@ export async function request(
 ): Promise<Reply> {
   const response = await fetch(url, {
     method: type === undefined ? 'GET' : 'POST',
-    headers: { accept, ...(type !== undefined && { 'content-type': type }), ...headers },
+    headers: {
+      accept,
+      // Without it, an orderer takes Node's own `fetch` for a web page. Browsers drop it.
+      'sec-fetch-mode': 'cors',
+      ...(type !== undefined && { 'content-type': type }),
+      ...headers,
+    },
+    // A faulty orderer could otherwise choose the requests that another server gets.
+    redirect: 'manual',
     ...(body && { body }),
     ...(signal && { signal }),
   });

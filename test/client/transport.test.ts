@@ -2,8 +2,10 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
+import { BrowserAccess } from '../../api/http/browser-access.ts';
 import { Client } from '../../client/client.ts';
 import { createFetch } from '../../client/transport/credentials.ts';
+import type { FetchInit } from '../../client/transport/fetch.ts';
 import { mayBeAccepted } from '../../client/transport/request.ts';
 
 /** Gives each request this response, or none. */
@@ -52,4 +54,24 @@ t.test('transport: the option token holds for a `createFetch` without one', asyn
   const fetch = createFetch({ token: undefined });
   await new Client({ orderers: [url], token: 'secret', fetch }).cluster();
   t.match(requests[0], /^authorization: Bearer secret/im);
+});
+
+t.test('transport: the `fetch` of an application follows no redirect', async (t) => {
+  const target = await startServer(t, emptyObject);
+  const head = `HTTP/1.1 307 Elsewhere\r\nlocation: ${target.url}\r\ncontent-length: 0\r\n\r\n`;
+  const { url } = await startServer(t, head);
+  const client = new Client({ orderers: [url], fetch: globalThis.fetch, retryMs: 0 });
+  await t.rejects(client.cluster(), /status 307/);
+  t.strictSame(target.requests, []);
+});
+
+t.test("transport: an orderer does not take Node's `fetch` for a web page", async (t) => {
+  const access = new BrowserAccess({});
+  const fetch = async (_: string, init: FetchInit) => {
+    // Node adds no `Sec-Fetch-Mode` by itself where the URL has neither TLS nor a loopback name.
+    const headers = { ...init.headers, host: 'orderer.invalid', 'accept-language': '*' };
+    return Response.json({ code: access.check({ headers })?.code ?? 'allowed' });
+  };
+  const client = new Client({ orderers: ['http://orderer.invalid'], fetch });
+  t.strictSame(await client.cluster(), { code: 'allowed' });
 });
