@@ -4,7 +4,6 @@
  */
 import type { ItemJson, TransactionJson } from '../../api/formats/json-types.ts';
 import { oncePerObject } from '../../base/per-object.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
 import { type Call, inParts, Joiner } from '../ask/joiner.ts';
 import type { Reader } from '../ask/reader.ts';
 import { aggregate } from '../light/source.ts';
@@ -15,7 +14,7 @@ import {
   totalFailure,
   withUnknownOutcome,
 } from '../transport/request.ts';
-import { Item, unknownDetail } from './item.ts';
+import { type Caller, Item, unknownDetail } from './item.ts';
 import { Submission, type SubmissionOptions, type SubmitOptions } from './submission.ts';
 
 /** A shared list stays below what proxies accept by default. A larger envelope gains nothing from company. */
@@ -30,9 +29,10 @@ const stateOf = oncePerObject((reader: Reader) => ({
     group,
     run: (calls, signal) => sendJoined(reader, calls, signal),
   }),
-  /** By ID, the first of the items that calls are submitting. */
   underWay: new Map<string, Item>(),
 }));
+
+const createCaller = ({ root }: Reader): Caller => ({ underWay: stateOf(root).underWay });
 
 /** `proved`: only with `needsProofs`, and not for every transaction. */
 export async function submitEnvelope(
@@ -40,9 +40,9 @@ export async function submitEnvelope(
   envelope: Uint8Array,
   options: SubmissionOptions,
 ): Promise<{ readonly answer: TransactionJson; readonly proved: ProvedEntry | undefined }> {
-  const item = new Item(envelope);
+  const item = new Item(envelope, createCaller(reader));
   const { length } = item.envelope;
-  const error = await whileUnderWay(reader, [item], async () => {
+  const error = await whileUnderWay([item], async () => {
     const output =
       length > 0 && length <= joined.envelopeBytesMax
         ? await stateOf(reader.root).joiner.join(
@@ -66,10 +66,9 @@ export async function submitEnvelopes(
   envelopes: readonly Uint8Array[],
   options: SubmitOptions,
 ): Promise<readonly ItemJson[]> {
-  const items = envelopes.map((envelope) => new Item(envelope));
-  const error = await whileUnderWay(reader, items, () =>
-    new Submission(reader, items, options).sendList(),
-  );
+  const caller = createCaller(reader);
+  const items = envelopes.map((envelope) => new Item(envelope, caller));
+  const error = await whileUnderWay(items, () => new Submission(reader, items, options).sendList());
   const { witnessCount } = reader;
   const hasClaims = items.some(({ acceptances, refusals }) => acceptances.size + refusals.size > 0);
   if (error !== undefined && !hasClaims)
@@ -82,18 +81,11 @@ export async function submitEnvelopes(
   });
 }
 
-/** Of the calls that submit one envelope at the same time, only the first gets a result that is no duplicate. */
-async function whileUnderWay<T>(reader: Reader, items: readonly Item[], send: () => Promise<T>) {
-  const { underWay } = stateOf(reader.root);
-  for (const item of items) {
-    const first = underWay.get(item.id);
-    item.isRepeat = first !== undefined && equalBytes(first.envelope, item.envelope);
-  }
-  for (const item of items) if (!underWay.has(item.id)) underWay.set(item.id, item);
+async function whileUnderWay<T>(items: readonly Item[], send: () => Promise<T>) {
   try {
     return await send();
   } finally {
-    for (const item of items) if (underWay.get(item.id) === item) underWay.delete(item.id);
+    for (const item of items) item.onCallEnd();
   }
 }
 

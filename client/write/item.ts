@@ -43,6 +43,9 @@ export function attachmentOf(
 export const unknownDetail =
   'an orderer may have accepted the transaction, and none has confirmed it';
 
+/** One for each call. `underWay` is that of the client: by ID, the first item that was sent of those whose calls still wait. */
+export type Caller = { readonly underWay: Map<string, Item> };
+
 export class Item {
   readonly envelope: Uint8Array;
   readonly id: string;
@@ -54,15 +57,32 @@ export class Item {
   readonly refusals = new Map<string, ProblemJson>();
   /** The requests with this envelope that are under way, or have ended in a way that does not rule out their success. */
   unconfirmedCount = 0;
-  /** True if an earlier call of this client was still submitting the same envelope when this one began. */
-  isRepeat = false;
+  readonly #caller: Caller;
+  /** True if another call of this client had sent the same envelope before, and was still waiting. */
+  #isRepeat = false;
   /** Set before the envelope is sent for the first time. */
-  isEarlier: IsEarlier | undefined;
+  #isEarlier: IsEarlier | undefined;
 
-  constructor(envelope: Uint8Array) {
+  constructor(envelope: Uint8Array, caller: Caller) {
+    this.#caller = caller;
     // Applications in plain JavaScript may pass an ArrayBuffer.
     this.envelope = envelope instanceof ArrayBuffer ? new Uint8Array(envelope) : envelope;
     this.id = toHex(computeEnvelopeId(portableSha256, this.envelope));
+  }
+
+  /** Of the calls that submit one envelope at the same time, only the first to send it gets a result that is no duplicate. */
+  onSending(isEarlier: IsEarlier): void {
+    if (this.#isEarlier !== undefined) return;
+    this.#isEarlier = isEarlier;
+    const { underWay } = this.#caller;
+    const first = underWay.get(this.id) ?? this;
+    underWay.set(this.id, first);
+    this.#isRepeat = first.#caller !== this.#caller && equalBytes(first.envelope, this.envelope);
+  }
+
+  onCallEnd(): void {
+    const { underWay } = this.#caller;
+    if (underWay.get(this.id) === this) underWay.delete(this.id);
   }
 
   /**
@@ -70,7 +90,7 @@ export class Item {
    * call, or lie, and an application that skips duplicates would then drop a new event.
    */
   onCertified(block: PlaceJson): void {
-    const duplicate = this.isRepeat || this.isEarlier?.(Number(block.number)) === true;
+    const duplicate = this.#isRepeat || this.#isEarlier?.(Number(block.number)) === true;
     this.result = { status: 200, id: this.id, duplicate, block };
   }
 

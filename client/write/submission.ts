@@ -139,7 +139,8 @@ export class Submission {
     const retryMs = () => Math.max(reader.findRetryMs(), this.#hasRival ? this.#timeoutMs : 0);
     try {
       const isEarlier = await reader.openForWriting(!this.#mayEndUncertified, { signal });
-      for (const item of this.#items) item.isEarlier ??= isEarlier;
+      signal?.throwIfAborted();
+      for (const item of this.#open) item.onSending(isEarlier);
       return void (await reader.ask(attempt, { signal, waitMs: this.#timeoutMs, retryMs }));
     } catch (error) {
       signal?.throwIfAborted();

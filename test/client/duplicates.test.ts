@@ -60,3 +60,17 @@ t.test('submit: of the calls with one envelope, only the first is no duplicate',
     [false, true, true, true],
   );
 });
+
+t.test('submit: a call that has left before it was sent makes no duplicate', async (t) => {
+  const { correct, clientOf } = await mockNetwork(t);
+  const client = clientOf([correct, correct, correct, correct]);
+  const stop = new AbortController();
+  const left = client.submit(envelope, { signal: stop.signal }).catch((reason) => reason);
+  const others = Promise.all([1, 2].map(() => client.submit(envelope)));
+  stop.abort('enough');
+  t.equal(await left, 'enough');
+  t.strictSame(
+    (await others).map(({ duplicate }) => duplicate),
+    [false, true],
+  );
+});
