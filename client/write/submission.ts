@@ -40,7 +40,7 @@ export type SubmissionOptions = SubmitOptions & { readonly needsProofs?: boolean
 export type Sharing = {
   /** False for an item that is no longer part of this submission. */
   isWanted(item: Item): boolean;
-  /** Called as soon as an item has a result, or an orderer has refused it. */
+  /** Called as soon as an item has a result, or needs a request of its own, as after a refusal. */
   onAnswer(item: Item): void;
 };
 
@@ -209,9 +209,15 @@ export class Submission {
     if (this.#options.needsProofs) await this.#prove(turn, placed);
     const failure = await this.#findInBlocks(turn, placed);
     // The orderers of another network agree on a place, too. So only one whose block is pruned or closed is taken at its word.
-    if (failure !== undefined && !isRejection(failure))
-      for (const { item, claim } of placed)
-        if (claim.status === 200) item.acceptances.set(turn.source, { status: 202 });
+    const isUnproved = failure !== undefined && !isRejection(failure);
+    // The places in a list lack the hash and the time of their blocks, which a single call returns.
+    const isForCalls = this.#sharing !== undefined;
+    const isUnreadable = this.#reader.chain === undefined || isUnavailable(failure);
+    for (const { item, claim } of placed) {
+      if (claim.status !== 200 || item.result !== undefined) continue;
+      if (isUnproved || isForCalls) item.acceptances.set(turn.source, { status: 202 });
+      if (isUnreadable) this.#sharing?.onAnswer(item);
+    }
     for (const item of items) {
       if (item.result === undefined) this.#judgeAcceptances(item);
       if (item.result !== undefined || item.refusals.size > 0) this.#sharing?.onAnswer(item);
@@ -297,9 +303,13 @@ function isClaimOf(claim: Claim | undefined, { id }: Item): boolean {
   return Number.isInteger(status) && status! >= 400;
 }
 
+/** True if the orderer says that the block is pruned, or closed to this client. */
+const isUnavailable = (failure: unknown): boolean =>
+  isRejection(failure) && failure.code !== 'no-such-block';
+
 /** The error for an attempt that leaves accepted items open. `failure`: why their block could not be read. */
 function unconfirmedError(failure: unknown): ResponseError {
-  if (failure === undefined || (isRejection(failure) && failure.code !== 'no-such-block'))
+  if (failure === undefined || isUnavailable(failure))
     return new UnsettledError('too few orderers confirm the answer');
   const why = `no certified block shows the transaction at the place that an orderer names: ${messageOf(failure)}`;
   return rejectedResponse('unproven', why, isTemporary(failure));

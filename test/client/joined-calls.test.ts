@@ -1,11 +1,12 @@
 /** Calls that wait at the same time share their requests, and none of them harms another. */
 import t, { type Test } from 'tap';
+import { Client } from '../../client/client.ts';
 import { createEnvelope } from '../../client/sign/create-envelope.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verifyProof } from '../../proofs/proof.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
 import { until } from '../support/until.ts';
-import { mockNetwork, type Orderer } from './mock-network.ts';
+import { mockNetwork, type Orderer, rejecting } from './mock-network.ts';
 
 const writer = new Writer();
 const { signer } = writer;
@@ -174,3 +175,24 @@ t.test(
     t.strictSame(started.takeAsked(/^POST/), [1, 1], 'nothing is sent again');
   },
 );
+
+for (const hasTrust of [true, false]) {
+  t.test(
+    `client: a writer that may not read gets whole places ${hasTrust ? 'with' : 'without'} trust`,
+    async (t) => {
+      const { main, at, correct, optionsOf, trust } = await mockNetwork(t);
+      const closed = at(/^POST/, correct, rejecting(401, 'no-credentials'));
+      const options = optionsOf([closed, closed, closed, closed]);
+      const client = new Client({ ...options, ...(hasTrust && { trust }) });
+      const results = await Promise.all(
+        [...'ab'].map((key) => client.submit(writer.envelope(key))),
+      );
+      const time = String;
+      const { tip: hash } = main.chain();
+      t.match(
+        results,
+        [0, 1].map((index) => ({ duplicate: false, block: { number: '1', index, hash, time } })),
+      );
+    },
+  );
+}
