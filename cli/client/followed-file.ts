@@ -20,7 +20,13 @@ import {
   stateOf,
   timeAfterRotations,
 } from './rotated-files.ts';
-import { findFileBeforeFirst, findPassedFile, type NextFile, PathWatch } from './unread-files.ts';
+import {
+  findFileBeforeFirst,
+  findPassedFile,
+  type NextFile,
+  PathWatch,
+  reopenMs,
+} from './unread-files.ts';
 
 /** The time between two looks at a file that has not grown. A rotation counts as complete after one without changes. */
 export const pollMs = 200;
@@ -43,6 +49,8 @@ export class FollowedFile {
   #rest: Buffer = Buffer.alloc(0);
   /** True if the file at the path was seen without the lines of the position, so that equal ones in it are new. */
   #isTruncated = false;
+  /** The last change of the folder when the copy of the position was found. No copy is newer, unless the command was held up since. */
+  #copiedByMs = Infinity;
   /** The state of the files in which the last search found no next one. A search may have to inflate large files. */
   #stateWithoutNext = '';
   /** Likewise, the state of the copies that were last compared with the file. */
@@ -114,9 +122,11 @@ export class FollowedFile {
     this.#rest = read.rest;
     if (read.end === offset) return !file.isAt(this.#path) && this.#enterNextFile();
     await this.#update({ extent: grown, modifiedMs: Math.max(modifiedMs, changedMs) });
+    const startMs = Date.now();
     await this.#update(
       await passLines(this.#position, read, submit, () => this.#reportUnfinished()),
     );
+    if (Date.now() > startMs + reopenMs) this.#copiedByMs = Infinity;
     return true;
   }
 
@@ -170,6 +180,8 @@ export class FollowedFile {
           'it was replaced by a file with the same first line, and the old one is gone',
         );
       const modifiedMs = Math.max(this.#position.modifiedMs, own ? 0 : await file.bornMs());
+      // The position may be stored in the same folder.
+      this.#copiedByMs = statSync(locateLog(this.#path).dir || '.').mtimeMs;
       await this.#update({ inode: file.inode, isCopied: isCopied || isSameInode, modifiedMs });
       return this.#use(file);
     }
@@ -267,8 +279,12 @@ export class FollowedFile {
 
   async #describeCurrent(file: LogFile): Promise<NextFile> {
     const { base, linked } = locateLog(this.#path);
-    const bornMs = (await file.bornMs()) || (await file.modifiedMs());
-    return { path: this.#path, name: linked ?? base, inode: file.inode, bornMs };
+    const modifiedMs = await file.modifiedMs();
+    const bornMs = (await file.bornMs()) || modifiedMs;
+    const truncatedByMs = this.#position.isCopied
+      ? Math.min(modifiedMs, this.#copiedByMs)
+      : undefined;
+    return { path: this.#path, name: linked ?? base, inode: file.inode, bornMs, truncatedByMs };
   }
 
   /** Why a file may lie before one of the steps. Each begins at the file with its index. */

@@ -14,7 +14,8 @@ import { isSameFile, locateLog, type RotatedFile } from './rotated-files.ts';
 import { areConsecutive, splitAtDate } from './rotated-names.ts';
 
 /** A program that is told of a rotation creates its next file within this time. */
-const reopenMs = 10_000;
+export const reopenMs = 10_000;
+const periodsMs = { hour: 3_600_000, day: 86_400_000 };
 
 /** Counts how often a file leaves or gets a path. The kernel keeps these events while the command is held up. */
 class NameWatch {
@@ -82,6 +83,8 @@ export class PathWatch {
 /** A rotated file, or the one at the path of the log. `bornMs`: 0 if it is not known. */
 export type NextFile = Pick<RotatedFile, 'path' | 'name' | 'inode' | 'bornMs'> & {
   readonly counter?: number | undefined;
+  /** For a file that is copied and truncated, and so older than its lines: a time since which it was not rotated. */
+  readonly truncatedByMs?: number | undefined;
 };
 
 /** The step from a file that is read to its end to the one that its name suggests as the next. */
@@ -127,15 +130,22 @@ export function findPassedFile({ rotated, from, to, modifiedMs }: Step): string 
   return undefined;
 }
 
-/** True if the second file was created when the first was rotated, or before another name was due. */
-function wasBegunAtEnd({ name, changedMs }: RotatedFile, { bornMs }: NextFile): boolean {
-  const dayOf = (ms: number) => new Date(ms).toDateString();
-  const isDaily = splitAtDate(name)?.period?.unit === 'day';
-  return (
-    bornMs > 0 &&
-    (bornMs <= changedMs + reopenMs || (isDaily && dayOf(bornMs) === dayOf(changedMs)))
-  );
+/** True if the second file was begun when the first was rotated, or before another name was due. */
+function wasBegunAtEnd(from: RotatedFile, { bornMs, truncatedByMs }: NextFile): boolean {
+  const begunMs = truncatedByMs ?? bornMs;
+  if (begunMs === 0) return false;
+  const { period } = splitAtDate(from.name) ?? {};
+  const isOnDay = (day: number): boolean => period?.unit === 'day' && dayOf(begunMs) === day;
+  if (!from.isCompressed)
+    return begunMs <= from.changedMs + reopenMs || isOnDay(dayOf(from.changedMs));
+  // With `delaycompress`, the next rotation has made this file. So only its last line and its name say when it ended.
+  const gapMsMax = period ? periodsMs[period.unit] / 2 : reopenMs;
+  return begunMs <= from.modifiedMs + gapMsMax || isOnDay(period?.count ?? Number.NaN);
 }
+
+/** The days since 1970, in the time zone of this machine. */
+const dayOf = (ms: number): number =>
+  Math.floor((ms - 60_000 * new Date(ms).getTimezoneOffset()) / periodsMs.day);
 
 /** As `findPassedFile`, for the first file with a line. `inode`: that of the file without one that was at the path. */
 export function findFileBeforeFirst(

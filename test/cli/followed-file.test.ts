@@ -555,6 +555,52 @@ t.test('followed file: a new file must begin when the dated one before it ends',
   );
 });
 
+const dayMs = 86_400_000;
+/** The name that logrotate's `dateext` gives a file at this time. */
+const datedAt = (path: string, ms: number): string =>
+  `${path}-${new Date(ms).toLocaleDateString('sv').replaceAll('-', '')}`;
+const setTime = (path: string, ms: number) => fs.utimesSync(path, ms / 1000, ms / 1000);
+
+for (const story of ['is removed', 'never was', 'never was, while running'])
+  t.test(`followed file: after copytruncate, a later dated file ${story}`, async (t) => {
+    const log = await createLog(t, { hasRealTimes: true });
+    log.write('a\n');
+    await log.read();
+    if (story !== 'never was, while running') await log.stop();
+    fs.copyFileSync(log.path, datedAt(log.path, Date.now()));
+    fs.truncateSync(log.path);
+    if (story === 'never was, while running') await log.read();
+    const laterMs = Date.now() + 2 * dayMs;
+    log.write('b\n');
+    setTime(log.path, laterMs);
+    // A second copy and its removal leave only this trace.
+    if (story === 'is removed') setTime(join(log.path, '..'), laterMs);
+    t.strictSame(await log.read(), ['a', 'b']);
+    t.equal(log.notes().length, story === 'is removed' ? 1 : 0);
+  });
+
+// The file ends some hours before the rotation that compresses it, and has the date of some days before that.
+for (const [how, hours, days, noteCount] of [
+  ['delaycompress, if the next one is removed', 24, 1, 1],
+  ['compress', 20, 0, 0],
+  ['compress with dateyesterday', 2, 1, 0],
+] as const)
+  t.test(`followed file: a dated file under ${how}`, async (t) => {
+    const log = await createLog(t, { hasRealTimes: true });
+    const endMs = Date.now() - hours * 3_600_000;
+    log.write('a\n');
+    setTime(log.path, endMs);
+    await log.read();
+    await log.stop();
+    await tick(log);
+    const compressed = `${datedAt(log.path, Date.now() - days * dayMs)}.gz`;
+    log.write(gzipSync('a\n'), compressed);
+    setTime(compressed, endMs + 1);
+    fs.rmSync(log.path);
+    log.write('b\n');
+    t.strictSame([await log.read(), log.notes().length], [['a', 'b'], noteCount]);
+  });
+
 t.test('followed file: goes past a line that is too large, and keeps little of it', async (t) => {
   const log = await createLog(t);
   log.write(`a\n${'x'.repeat(40 << 20)}`);
