@@ -89,6 +89,8 @@ export class CurrentChain {
   #seen: { readonly height: number; readonly restart?: string | undefined } = { height: 0 };
   /** Calls that run at the same time share one survey. */
   #surveying: Promise<Known> | undefined;
+  /** True once an orderer has refused to let this client read a block. */
+  #wasDenied = false;
 
   /** Throws if the trusted file is no block 0 or anchor, so that no orderer is blamed for that. */
   constructor(
@@ -137,7 +139,10 @@ export class CurrentChain {
   async markEnd(waitMs: number, signal: AbortSignal | undefined): Promise<IsEarlier> {
     if (this.#recent(surveyAgeMsMax) === undefined) {
       const done = new AbortController();
-      const late = this.light.scheduler.pause(waitMs, anySignal(signal, done.signal));
+      // The surveys of a writer that may not read all fail, and one silent orderer would hold up each of its calls.
+      const isClosed = this.#wasDenied && this.#known === undefined;
+      const pauseMs = isClosed ? waitMs / 10 : waitMs;
+      const late = this.light.scheduler.pause(pauseMs, anySignal(signal, done.signal));
       const surveyed = this.#survey().catch((error) => {
         if (isAccessDenied(error)) throw error;
         if (error.isOtherChain) throw totalFailure('nothing was sent', [error]);
@@ -159,7 +164,11 @@ export class CurrentChain {
     const read = async (): Promise<ProvedBlock[]> => {
       const sent = await this.#sources
         .find(({ url }) => url === source)!
-        .blocks(from, countMax, signal);
+        .blocks(from, countMax, signal)
+        .catch((error) => {
+          this.#wasDenied ||= isAccessDenied(error);
+          throw error;
+        });
       const blocks: ProvedBlock[] = [];
       for (const [row, bytes] of sent.entries()) {
         // The hash of the last block covers the others, so only that one may need witnesses.

@@ -104,6 +104,27 @@ t.test('client: a writer that may not read needs two orderers for a place', asyn
   t.equal((await submitAt(correct, correct)).block?.number, '2');
 });
 
+t.test(
+  'client: a writer that may not read does not wait for the survey of a silent orderer',
+  async (t) => {
+    const { at, correct, clientOf, requests } = await mockNetwork(t);
+    const attachingNothing: Orderer = (url, init) =>
+      correct(url, { ...init, headers: { ...init.headers, prefer: '' } });
+    const closed = at(posts, attachingNothing, rejecting(401, 'no-credentials'));
+    const orderers = [closed, closed, closed, closed];
+    // This is longer than the patience of a survey.
+    const client = clientOf(orderers, { silenceMs: 11_000 });
+    await client.submit(writer.envelope('a'));
+    const gate = Promise.withResolvers<void>();
+    orderers[3] = (url, init) => gate.promise.then(() => closed(url, init));
+    const now = performance.now.bind(performance);
+    t.intercept(performance, 'now', { value: () => now() + 60_000 });
+    t.equal((await client.submit(writer.envelope('b'))).status, 'certified');
+    t.equal(requests.findLast(({ id }) => id === 4)!.init.signal!.aborted, false);
+    gate.resolve();
+  },
+);
+
 t.test('client: the place that one orderer names is no part of an admission', async (t) => {
   const { at, correct, optionsOf } = await mockNetwork(t, { sealing: 'by hand' });
   const envelope = writer.envelope('a');
