@@ -11,11 +11,11 @@ main_lane=(promises files engines)
 side_lane=(package history native liars search)
 last_parts=(simulations enumeration coverage mutants extremes budget)
 
-usual_parts=(check test promises history search)
+usual_parts=(check test promises history)
 
 # The long files that every run has. They guard the promises and the released formats.
 promise_tests=(
-  cluster/{upgrade,released-formats,power-cuts,answered-transactions,crashes,same-answers,sidecar}
+  cluster/{upgrade,released-formats,power-cuts,answered-transactions,crashes,same-answers,sidecar.test}
   simulation/{read-index,search,stale-censorship-hybrid} client/{search,verified-reads} cli/{faulty-orderers,single-url}
 )
 # The part `coverage` runs these.
