@@ -54,6 +54,15 @@ t.test('joiner: a lone call waits for nobody, and calls of one moment share a gr
   ]);
 });
 
+t.test('joiner: two slow calls hold up a third one for 11 ms at most', async (t) => {
+  const { groups } = await play(t, at(0, 1, 2), () => ({ ms: 60_000 }));
+  t.strictSame(startsOf(groups), [
+    [0, [0]],
+    [1, [1]],
+    [11, [2]],
+  ]);
+});
+
 t.test('joiner: calls gather while groups are under way, but not for long', async (t) => {
   const times = Array.from({ length: 100 }, (_, row) => row / 10);
   for (const ms of [8, 60_000]) {
